@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// This file sends the requests of holdfast.Remote, with the invariants of package crossing (docs/adr/0231).
+// This file sends the requests of holdfast.Remote, with the invariants of package crossing
+// (docs/design/calls-between-applications.md#the-called-side).
 
 // invokeCrossing makes one attempt. It goes on to the other addresses only while it finds a server away.
 func (c *httpConn) invokeCrossing(ctx context.Context, r Request) (Reply, error) {

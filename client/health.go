@@ -1,7 +1,7 @@
 package client
 
 // A request that waits may have a slow handler, or a node that cannot serve it. This file asks the node which
-// it is, and leaves it only for one that is better (docs/adr/0178).
+// it is, and leaves it only for one that is better (docs/design/replicas.md#leadership-leaves-a-replica-only-for-a-fitter-one).
 
 import (
 	"context"

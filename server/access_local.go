@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/services/port"
 )
 
-// This file keeps a server without a login to the clients on its own machine (docs/adr/0250).
+// This file keeps a server without a login to the clients on its own machine (docs/design/access.md#servers-without-a-login).
 
 // atUnknownAddress is the evidence against each request whose server does not tell where it has arrived.
 func atUnknownAddress(*http.Request) error {

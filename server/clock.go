@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/share"
 )
 
-// This file shows the server's clock to operators (docs/adr/0209).
+// This file shows the server's clock to operators (docs/design/clock.md#one-clock).
 
 // watchClock notices the jumps of the clock until stop is called.
 func (s *Server) watchClock() (stop func()) {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 )
 
-// Goal: backups, verification and erasure reach the finished runs in files of values (docs/adr/0204). Method: random
+// Goal: backups, verification and erasure reach the finished runs in files of values (docs/design/ended-runs.md#blob-files). Method: random
 // documents as results, and a search of all bytes.
 
 var (

@@ -11,7 +11,7 @@ import (
 )
 
 // crashPauseVariable has the age of the process at which a crash pause ends. It is no flag, because the chart also
-// sets it for older programs, which would refuse that (docs/adr/0225).
+// sets it for older programs, which would refuse that (docs/design/crashing-inputs.md#the-pause-under-kubernetes).
 const crashPauseVariable = "HOLDFAST_CRASH_PAUSE"
 
 // processBegan is the time from which a supervisor counts. Recovery ends later, and a replica may lead much later.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 )
 
-// This file tells sinks that their data is from a backup (docs/adr/0069).
+// This file tells sinks that their data is from a backup (docs/design/sources-and-sinks.md#sinks).
 
 // logDirectory returns the directory with the log and the checkpoints.
 func (c Config) logDirectory() string {

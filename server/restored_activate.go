@@ -50,7 +50,8 @@ func untilAnswered[T any](ctx context.Context, s *Server, ask func(context.Conte
 	}
 }
 
-// restoreHold is the hold of a server's restored data (docs/adr/0246). The log groups have its state.
+// restoreHold is the hold of a server's restored data (docs/design/cluster-database.md#restored-data-is-held). The log groups have
+// its state.
 type restoreHold struct {
 	server *Server
 	active atomic.Bool // a single server or the leader of the replicas has said so, which is final

@@ -32,7 +32,8 @@ const (
 	groupsDefault = 16
 )
 
-// stores has the stores of a server's log groups. Its functions keep their types out of Server: see docs/adr/0042.
+// stores has the stores of a server's log groups. Its functions keep their types out of Server: see
+// docs/design/code-structure.md#public-types-hide-the-engine.
 type stores struct {
 	bytes int64 // Config.Memory, as far as the limit of the process allows
 	rows  node.Rows

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 )
 
-// This file has the order in which a server stops (docs/adr/0205).
+// This file has the order in which a server stops (docs/design/shutdown.md#the-three-phases-of-a-stop).
 //
 // Invariants:
 //

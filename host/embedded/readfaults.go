@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// This file remembers the files that cannot be read, and repeats their failed reads (docs/adr/0210).
+// This file remembers the files that cannot be read, and repeats their failed reads (docs/design/replicas.md#failed-reads).
 
 const (
 	// The pause before a repeat doubles. Several repeats fit into the time after which a leader hands over. Later ones

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file reads objects. It tells the fault of one object from an outage by reading the claim (docs/adr/0130).
+// This file reads objects. It tells the fault of one object from an outage by reading the claim
+// (docs/design/cluster-files.md#faults-of-the-bucket).
 
 const (
 	// readWait is the time for which reads wait for the bucket, as requests do for the database.

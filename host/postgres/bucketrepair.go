@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file finds the objects that the bucket has lost, and uploads them again from the cache (docs/adr/0129).
+// This file finds the objects that the bucket has lost, and uploads them again from the cache
+// (docs/design/cluster-files.md#verifying-and-repairing-objects).
 
 const (
 	auditEvery = time.Minute

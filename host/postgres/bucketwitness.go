@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file tells a lost object from one that only this node cannot read, by what other nodes report (docs/adr/0130).
+// This file tells a lost object from one that only this node cannot read, by what other nodes report
+// (docs/design/cluster-files.md#faults-of-the-bucket).
 
 const (
 	// readableFor is the time for which a node reports that it has read an object: several rounds of recheck.

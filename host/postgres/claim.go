@@ -15,7 +15,7 @@ import (
 )
 
 // The claim is a token that the bucket and one database share. Only that database writes and deletes objects
-// (docs/adr/0107). Each renewal replaces the token, so that of a copy becomes stale.
+// (docs/design/cluster-files.md#files-in-a-bucket). Each renewal replaces the token, so that of a copy becomes stale.
 
 const (
 	renewEvery = time.Minute

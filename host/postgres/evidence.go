@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file compares a server with the commits that a node has seen, and refuses an older dump (docs/adr/0247).
+// This file compares a server with the commits that a node has seen, and refuses an older dump
+// (docs/design/cluster-database.md#new-nodes-compare-the-clusters-home).
 
 // evidence has the last commits that a node has seen, as arguments of gapsSQL. It never changes.
 type evidence struct {

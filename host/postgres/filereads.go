@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file lets the reads that wait for a connection share the next round trip (docs/adr/0214).
+// This file lets the reads that wait for a connection share the next round trip (docs/design/cluster-files.md#reads-share-round-trips).
 
 // tripSlicesMax bounds the slices that one round trip asks for. They have about 2 MiB, which take 17 ms at 1 Gbit/s.
 const tripSlicesMax = 2 * readAtOnce

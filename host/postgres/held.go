@@ -12,7 +12,7 @@ import (
 )
 
 // This file keeps the note that makes nodes hold a restored database. Its deletion activates all log groups at once
-// (docs/adr/0246).
+// (docs/design/cluster-database.md#restored-data-is-held).
 
 var errHeld = errors.New("the data is restored, and leaves the bucket to its original: run holdfast activate first")
 

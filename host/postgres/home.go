@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// This file keeps a new process out of a dump of a running cluster (docs/adr/0247).
+// This file keeps a new process out of a dump of a running cluster (docs/design/cluster-database.md#new-nodes-compare-the-clusters-home).
 //
 // The home of a cluster is its database system, its database and its table cluster. A failover keeps all three, and a
 // restored dump changes at least the last. The statements take the system from the origin of a session, where 0 means

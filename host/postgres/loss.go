@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file finds out whether a copy of the database lacks commits that this node has seen (docs/adr/0136).
+// This file finds out whether a copy of the database lacks commits that this node has seen (docs/design/cluster-database.md#notes).
 
 const (
 	// samplesMax bounds the remembered beats. The last minutes keep one for each sampleEvery, and older ones get sparse.

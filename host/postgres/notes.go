@@ -15,7 +15,7 @@ import (
 )
 
 // A note is a fact about the cluster: a row of table program with the rank -1, whose version is a subject and a text.
-// Such rows need no right that a role may lack (docs/adr/0136).
+// Such rows need no right that a role may lack (docs/design/cluster-database.md#notes).
 
 // The subjects of notes, with their texts.
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/pgclient"
 )
 
-// This file stores a changed report without the goroutine of the beat, which may have no processor (docs/adr/0195).
+// This file stores a changed report without the goroutine of the beat, which may have no processor (docs/design/overload.md#the-notice).
 
 // noticesMax bounds the notices between two beats. They fit into the buffer of a socket, so no write waits.
 const noticesMax = 4

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// errShared reports that a connection has no server process of its own (docs/adr/0053).
+// errShared reports that a connection has no server process of its own (docs/design/cluster-database.md#sessions-and-poolers).
 var errShared = errors.New("a pooler shares server connections between transactions or statements: " +
 	"set pool_mode = session in PgBouncer, or connect directly")
 

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file marks a database as a copy, whose sinks and endpoints wait for an operator (docs/adr/0137).
+// This file marks a database as a copy, whose sinks and endpoints wait for an operator
+// (docs/design/cluster-database.md#marking-a-restored-database).
 
 // MarkRestored records that the data is from a backup, and returns the time of the mark. It can be repeated.
 // Nodes hold the data until Site.Activate or Cluster.Activate.

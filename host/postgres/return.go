@@ -9,7 +9,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// This file decides whether a process returns to a database system that it has left (docs/adr/0224).
+// This file decides whether a process returns to a database system that it has left
+// (docs/design/cluster-database.md#upgrades-and-moves-of-the-database).
 
 var errLeftSystem = errors.New("the cluster has left this database system")
 

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// This file finds a promoted standby while a beat still waits for a silent primary (docs/adr/0177).
+// This file finds a promoted standby while a beat still waits for a silent primary (docs/design/cluster-database.md#a-silent-primary).
 
 const (
 	// searchAfter is the time of a beat after which the search begins. The node's lease has ended by then.

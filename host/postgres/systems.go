@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file decides whether a process follows its cluster to another database system, as after a major upgrade (docs/adr/0224).
+// This file decides whether a process follows its cluster to another database system, as after a major upgrade
+// (docs/design/cluster-database.md#upgrades-and-moves-of-the-database).
 
 // leftMax bounds the remembered systems. A database gets about one major upgrade a year.
 const leftMax = 16

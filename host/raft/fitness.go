@@ -15,7 +15,8 @@ import (
 )
 
 // This file alone decides whether a replica is fit to lead, and to which one an unfit leader hands over
-// (docs/adr/0178). The log itself replaces a leader that does not reach a majority.
+// (docs/design/replicas.md#leadership-leaves-a-replica-only-for-a-fitter-one). The log itself replaces a leader that does not reach a
+// majority.
 
 const (
 	// judgeEvery is the time between two looks at a replica's fitness.

@@ -7,7 +7,7 @@ import (
 )
 
 // This file lets a follower read its files before it succeeds a leader that cannot read its own. Such a leader still serves
-// most requests, while a successor with the same fault may not even recover (docs/adr/0210).
+// most requests, while a successor with the same fault may not even recover (docs/design/replicas.md#failed-reads).
 
 const (
 	// probeSlicesMax bounds a probe to about 128 MiB, which a slow disk reads in a few seconds. Each file adds one slice.

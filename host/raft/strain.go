@@ -16,7 +16,7 @@ import (
 )
 
 // This file tells the followers when the work of its process delays the leader. An election would only move that work.
-// See docs/adr/0174 and 0195.
+// See docs/design/overload.md#a-cpu-starved-node-delays-failover and docs/design/overload.md#the-notice.
 
 // noticePause is the time between two attempts to connect to a follower, and the limit of a write.
 const noticePause = time.Second

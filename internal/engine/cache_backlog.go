@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps a backlog in the store until the executors have time for it (docs/adr/0173). It decides only when
+// This file keeps a backlog in the store until the executors have time for it (docs/design/overload.md#a-backlog-waits-in-the-store).
+// It decides only when
 // a turn is requested, and writes no record.
 
 const (

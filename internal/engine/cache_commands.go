@@ -14,7 +14,8 @@ import (
 // Invariants:
 //
 //  1. The requests and deliveries of one instance, session or channel are executed in the order of their arrival.
-//     Others pass them: a held command has had no effect, so it might as well have arrived later (docs/adr/0102).
+//     Others pass them: a held command has had no effect, so it might as well have arrived later
+//     (docs/design/rows.md#the-order-of-held-commands).
 //  2. While the store is behind, new work is stalled, and everything else passes it.
 type holding struct {
 	p *Partition

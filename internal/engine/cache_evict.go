@@ -5,7 +5,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file takes runs out of memory although there is room (docs/adr/0173). Few runs are read again after their end or
+// This file takes runs out of memory although there is room (docs/design/overload.md#a-backlog-waits-in-the-store). Few runs are read
+// again after their end or
 // while they sleep, so a cache of all of them would only grow with the work, and keep the collector busy.
 
 const (

@@ -125,7 +125,8 @@ func (c *cache) loadedInventoryPage(from inventory.Cursor) *rows.Page {
 	return g
 }
 
-// This file chooses the ended runs on which a check tries the queries of a workflow (docs/adr/0260). The runs of one
+// This file chooses the ended runs on which a check tries the queries of a workflow
+// (docs/design/changing-workflows.md#the-deployment-check). The runs of one
 // version of the code began in one period, so the sample is spread over time, and not over the runs.
 
 // sampledRuns is the size of the sample of a workflow's runs with one status, in all partitions together. Among the
@@ -184,7 +185,7 @@ func appendGroup(refs []msg.Ref, index *runrows.Reader, g *runrows.Group) []msg.
 }
 
 // unfinished fills a page of the inventory without the ended runs that would add nothing to it. So the time of a check
-// does not grow with the retained runs (docs/adr/0260).
+// does not grow with the retained runs (docs/design/changing-workflows.md#the-deployment-check).
 //
 // Invariants:
 //
@@ -334,7 +335,8 @@ func (x *unfinished) refsOf(workflow string) []msg.Ref {
 	return slices.Compact(refs)
 }
 
-// This file lists the ended runs that a check replays: first their names, and then the chosen journals (docs/adr/0260).
+// This file lists the ended runs that a check replays: first their names, and then the chosen journals
+// (docs/design/changing-workflows.md#the-deployment-check).
 
 // isReplayed reports whether the code of a run has led it to a status. An operator has ended a terminated run, and
 // an erased run counts as terminated.

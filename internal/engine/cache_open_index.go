@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// openIndexing is the part of the cache that writes the index of open work with each batch (docs/adr/0255).
+// openIndexing is the part of the cache that writes the index of open work with each batch (docs/design/indexes.md#the-index-of-open-work).
 //
 // Invariants:
 //

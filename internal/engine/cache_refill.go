@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
-// Refill writes a partition that never runs to the store of another deployment, without a program (docs/adr/0027).
+// Refill writes a partition that never runs to the store of another deployment, without a program (docs/design/backups.md#transfers).
 // Its methods panic with a rows.Failure if a read or a write fails.
 //
 // Invariants:

@@ -167,7 +167,7 @@ const wholeRows = 4
 const packedRows = 16
 
 // packs reports whether an instance is stored as one compressed value. An ended run is rarely written again, and its
-// steps repeat each other's values (docs/adr/0175).
+// steps repeat each other's values (docs/design/ended-runs.md#an-ended-run-is-one-compressed-value).
 func (c *cache) packs(i *instance) bool {
 	w := i.workflow()
 	return w != nil && w.Status.Ended()

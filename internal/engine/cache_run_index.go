@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// runIndexing is the part of the cache that writes the index of runs with each batch (docs/adr/0143).
+// runIndexing is the part of the cache that writes the index of runs with each batch (docs/design/indexes.md#the-index-of-runs).
 //
 // Invariants:
 //

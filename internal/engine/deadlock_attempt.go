@@ -10,7 +10,8 @@ import (
 )
 
 // This file brings activities into the search for deadlocks: a run waits for its attempts, an attempt for a line, for the
-// holders of slots or for the calls of its function, and a call for a run or an input. See docs/adr/0090.
+// holders of slots or for the calls of its function, and a call for a run or an input.
+// See docs/design/deadlocks.md#attempts-their-calls-and-their-slots.
 
 const (
 	// openWorkMax bounds the unfinished steps of a run with activities that a search follows.

@@ -11,7 +11,8 @@ import (
 
 // This file brings queues into the search for deadlocks: a run waits for a line, the line for permits, and a permit
 // for its run. Runs that wait in a queue may be millions, and outside of memory, so they report no place. Instead a
-// queue begins searches at its permits while it is full, and a search asks for the places that it lacks. See docs/adr/0085.
+// queue begins searches at its permits while it is full, and a search asks for the places that it lacks.
+// See docs/design/deadlocks.md#permits-and-sent-work.
 
 // queueWatch is the state of the searches that one queue begins.
 type queueWatch struct {
@@ -274,7 +275,7 @@ func (d *deadlocks) withdrawRun(i *instance, err *msg.Error) {
 
 // The rest of this file brings the invocations of services into the searches that queues begin. The journal of an invocation does
 // not name the steps that it awaits, so a search gets them by a read of the program. One that waits for the key of an
-// object waits for a line of that object, and the line for msg.PermitOfKey. See docs/adr/0151.
+// object waits for a line of that object, and the line for msg.PermitOfKey. See docs/design/service-limits.md#limits-are-queues.
 
 // invocationEntriesMax bounds the journal that such a read folds, in some milliseconds.
 const invocationEntriesMax = 2000

@@ -52,7 +52,7 @@ func (p *Partition) sendReceipts(r *msg.Record, w *msg.Workflow) {
 }
 
 // needsOwnRun reports whether a start stands for an item of a source or a topic that is no repeat, even with the run's input.
-// Its refusal is a dead letter. See docs/adr/0181.
+// Its refusal is a dead letter. See docs/design/sources-and-sinks.md#an-accepted-item-has-one-fate.
 func needsOwnRun(m *msg.Message) bool {
 	if m.OnConflict == msg.ConflictRenew {
 		return m.Marks.Start().OwnRun
@@ -61,7 +61,7 @@ func needsOwnRun(m *msg.Message) bool {
 }
 
 // addresses finds the receivers of late replies. A program keeps their addresses in its state, where a change of
-// partitions or affinities cannot reach them. See docs/adr/0027.
+// partitions or affinities cannot reach them. See docs/design/backups.md#transfers.
 type addresses struct{ p *Partition }
 
 // present returns a stored address with the partition that gets its reply now.

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// erasure is one step of the erasure of an entity or of the runs of an id (docs/adr/0097).
+// erasure is one step of the erasure of an entity or of the runs of an id (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure).
 //
 // Invariants:
 //

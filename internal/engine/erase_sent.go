@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// sentSearch finds the messages that some runs have sent, and that still hold their values (docs/adr/0128).
+// sentSearch finds the messages that some runs have sent, and that still hold their values
+// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
 //
 // Invariants:
 //

@@ -10,7 +10,7 @@ import (
 
 // This file bounds values and batches by bytes. A value above Limits.RecordBytesMax becomes a final
 // error where it is made. A batch ends at msg.BatchBytes, and the next one takes the rest. See
-// docs/adr/0050.
+// docs/design/engine-failures.md#large-values-and-batches.
 
 // batchBytes returns the size at which the inputs of a turn, or the records of a step, are enough.
 func (p *Partition) batchBytes() int { return msg.BatchBytes(p.config.Limits.RecordBytesMax) }

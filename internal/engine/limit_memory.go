@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file refuses requests that need memory while the process is short of it (docs/adr/0059), and names the runs that fill it.
+// This file refuses requests that need memory while the process is short of it
+// (docs/design/memory-pressure.md#a-shortage-refuses-new-work), and names the runs that fill it.
 // A refusal comes after the search for an earlier request, and leaves no record.
 
 // memoryPressure is what a partition knows of the memory of its process. It is not stored: the node repeats a

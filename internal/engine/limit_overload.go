@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file refuses calls that would miss their deadlines (docs/adr/0172). A refusal comes after the search for an
+// This file refuses calls that would miss their deadlines (docs/design/overload.md#admission-control). A refusal comes after the
+// search for an
 // earlier request, and leaves no record.
 
 var errOverloaded = msg.Overloaded()

@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file parks a run whose turn the program has given up for lack of memory, and tries it again (docs/adr/0256).
+// This file parks a run whose turn the program has given up for lack of memory, and tries it again
+// (docs/design/memory-pressure.md#runs-that-are-too-wide).
 //
 // Invariants:
 //

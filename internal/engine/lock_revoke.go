@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file ends the use of a parent's keys by a child that is terminated or restarted. See docs/adr/0144.
+// This file ends the use of a parent's keys by a child that is terminated or restarted. See docs/design/locks.md#revoking-a-stopped-child.
 
 // mayUseBorrowedKeys reports whether requests of the run or of its descendants may be under way to keys of its
 // parent. The first entry of its journal only requests the lent keys.

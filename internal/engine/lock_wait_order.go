@@ -8,7 +8,7 @@ import (
 )
 
 // line has the inputs that wait at a key which a run holds or has requested. They are in the queues of the key's owner
-// and of the instances that its lock covers. See docs/adr/0167.
+// and of the instances that its lock covers. See docs/design/locks.md#a-place-at-a-lock-is-recorded-at-once.
 //
 // Invariants:
 //

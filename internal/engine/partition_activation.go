@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
-// activation holds a partition with restored data until an operator activates it (docs/adr/0246).
+// activation holds a partition with restored data until an operator activates it (docs/design/cluster-database.md#restored-data-is-held).
 //
 // Invariants:
 //

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// This file has the engine's part in the calls to other applications (docs/adr/0230). Package courier has the rest.
+// This file has the engine's part in the calls to other applications (docs/design/calls-between-applications.md#the-calling-side).
+// Package courier has the rest.
 //
 // Invariant: the signals of a deputy reach no journal. Each goes on to the ferry when a turn would get it, or at once
 // if no run is open. So it follows the start and the cancellation that came before it, which the deputy's turns send.
@@ -87,7 +88,8 @@ func (i *instance) wasRefused() bool {
 }
 
 // This file ends the wait of a cancelled parent whose start has only joined a run of another application
-// (docs/adr/0238). The other application spares the run, and says so. The ferry then sends a cancellation of its own to the
+// (docs/design/ending-runs.md#cancellation). The other application spares the run, and says so. The ferry then sends a cancellation
+// of its own to the
 // deputy, which releases the parent as it does a joiner. The deputy stays open, because other parents may want the result.
 
 // noteStillWaits marks the last delivery of a deputy's group if its input is the stop of a scope.
@@ -114,7 +116,8 @@ func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
 	})
 }
 
-// This file shows operators why a step waits for another application (docs/adr/0230). It changes nothing.
+// This file shows operators why a step waits for another application (docs/design/calls-between-applications.md#the-calling-side). It
+// changes nothing.
 
 // isRemoteOutbox reports whether a kind, which may be nil, is that of ferries and lookouts.
 func (k *kind) isRemoteOutbox() bool { return k != nil && k.Remote != nil && !k.IsRemoteChild() }

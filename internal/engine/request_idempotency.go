@@ -139,7 +139,8 @@ func (p *Partition) isPending(in *input) bool {
 }
 
 // renewKey keeps the answer to a repeated request for another retention, if its caller may go on retrying for longer
-// than that. The record only puts the answer again, which each format allows. See docs/adr/0240.
+// than that. The record only puts the answer again, which each format allows.
+// See docs/design/requests.md#automatic-keys-for-the-requests-of-an-activity.
 func (q request) renewKey(id answers.Identity) {
 	// The time of an erasure's answer says which other answers it covers.
 	if (!q.Lasting && !q.Remote) || q.Identity.IdempotencyKey == "" || q.Operation == msg.OperationErase {

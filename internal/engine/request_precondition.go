@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file refuses a request whose target is not the one that its caller has seen (docs/adr/0263). Each check follows the
+// This file refuses a request whose target is not the one that its caller has seen
+// (docs/design/console.md#an-action-names-what-its-question-showed). Each check follows the
 // search for a repeat, because the first attempt has changed the target itself.
 
 // refuseOtherRun refuses a request that names another run than the present one, and reports whether it has.

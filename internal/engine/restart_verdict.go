@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file carries out the decisions of a restart about the descendants of its run (docs/adr/0165). The record of
+// This file carries out the decisions of a restart about the descendants of its run
+// (docs/design/restarts.md#the-plan-for-descendants). The record of
 // the restart sends the verdicts, so a crash leaves both or neither. The new run waits until all are confirmed, because
 // the start of a grandchild takes another way, and could overtake its verdict.
 
@@ -154,7 +155,7 @@ func (v verdicts) renew(in *input) {
 }
 
 // This file makes the verdicts on children that began after a restart had read their parent. The plan lacks such a
-// child, so its own partition decides whether the verdict applies. See docs/adr/0165.
+// child, so its own partition decides whether the verdict applies. See docs/design/restarts.md#the-plan-for-descendants.
 
 // lateRepeat is the verdict on a refund that has completed during a restart, and on its descendants.
 var lateRepeat = msg.Verdict{Unread: 1, Repeats: true}

@@ -162,7 +162,8 @@ func (f runRecord) burySignal(signal *msg.Delivery, id msg.InvocationID) {
 	f.p.addDeadLetter(f.Record, msg.DeadLetter{ID: id, Message: *m, Reason: "the run has ended without receiving the signal"})
 }
 
-// This file ties the dead letters of starting signals to the run that has left them (docs/adr/0228). The journal or
+// This file ties the dead letters of starting signals to the run that has left them
+// (docs/design/starts-and-signals.md#conditional-policies). The journal or
 // msg.CarriedField still has such a signal, so a restart and a redelivery could both deliver it.
 //
 // Invariants:

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// earlySignals makes dead letters of the signals whose run does not start (docs/adr/0088).
+// earlySignals makes dead letters of the signals whose run does not start (docs/design/messages.md#waiting-work).
 //
 // Invariants:
 //

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file serves starting signals, whose handlers have StartsRun (docs/adr/0228). All of its records are those of an
+// This file serves starting signals, whose handlers have StartsRun (docs/design/starts-and-signals.md#conditional-policies). All of
+// its records are those of an
 // ordinary start or tail call.
 //
 // Invariants:

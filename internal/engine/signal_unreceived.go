@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file decides about the signals that end with a run or pass (docs/adr/0243).
+// This file decides about the signals that end with a run or pass (docs/design/starts-and-signals.md#signals-that-were-never-received).
 //
 // Invariants:
 //

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// This file notices a start that meets an ended child of an earlier run or pass of its sender (docs/adr/0242). The reply
+// This file notices a start that meets an ended child of an earlier run or pass of its sender
+// (docs/design/workflows.md#mistakes-that-park-a-run). The reply
 // says so, and the sender's code decides whether it wants the old outcome. A tail call has no code left, and is refused.
 
 // markLaterStart adds msg.StartMarks.OldAfter to a start without a policy, if the run is meant to do new work.

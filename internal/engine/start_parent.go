@@ -8,7 +8,7 @@ import (
 )
 
 // This file records the workflow that has started a run, which alone has the powers of its parent. Any other
-// one has only joined the run. See docs/adr/0120.
+// one has only joined the run. See docs/design/restarts.md#recorded-facts.
 
 // objectKind is the hidden kind that queues the invocations of a service, and passes their messages on.
 const objectKind = `\service-object`

@@ -9,7 +9,7 @@ import (
 )
 
 // This file serves an id that has one run at a time: starts whose policy renews, and signals that need their
-// run. The answer of a start's invocation ties it to its run, which the id does not. See docs/adr/0189.
+// run. The answer of a start's invocation ties it to its run, which the id does not. See docs/design/starts-and-signals.md#renewing-starts.
 
 // refusalOfStart returns the error of a start that the workflow takes in no state, or nil.
 func (k *kind) refusalOfStart(policy msg.ConflictPolicy, headers []msg.Header) *msg.Error {

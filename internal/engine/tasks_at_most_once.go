@@ -7,15 +7,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the activities that run at most once: those with AtMostOnce (docs/adr/0196), and those whose policy
-// has one attempt (docs/adr/0241).
+// This file has the activities that run at most once: those with AtMostOnce (docs/design/activities.md#at-most-once), and those whose
+// policy
+// has one attempt (docs/design/activities.md#only-a-declared-error-is-an-answer).
 //
 // Invariants:
 //
 //  1. A runner gets the consent to begin only with the record that changes msg.OnceReady to msg.OnceBegun.
 //  2. Only that runner can change it back, and only while this partition remembers its consent.
 //  3. No task with AtMostOnce from a backup gets a consent, and no later one of a run from a backup without an operator.
-//     A loss of frames counts as a restore here (docs/adr/0247).
+//     A loss of frames counts as a restore here (docs/design/cluster-database.md#new-nodes-compare-the-clusters-home).
 
 const (
 	// parkPause is the time between two tries to park the run of a held task, while that has a turn or is parked for another reason.

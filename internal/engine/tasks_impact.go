@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file records whether a step may have taken effect although it has failed (docs/adr/0120).
+// This file records whether a step may have taken effect although it has failed (docs/design/restarts.md#recorded-facts).
 
 // mayRunElsewhere reports whether an earlier owner may have begun the attempt that this one has not requested
 // yet. An attempt with a permit is requested as soon as its partition is recovered.

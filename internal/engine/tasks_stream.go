@@ -7,7 +7,7 @@ import (
 )
 
 // This file tells the keys of streams which execution of their activity was recorded. The messages are in the record that
-// ends the task, so no crash separates the two. See docs/adr/0185.
+// ends the task, so no crash separates the two. See docs/design/feeds.md#settling-a-part.
 
 // streamed describes the outcome of a task that has opened streams. It is volatile, like that outcome.
 type streamed struct {

@@ -13,7 +13,7 @@ import (
 )
 
 // This file keeps the tickets with which attempts (ticket_task.go) and runs (ticket_run.go) ask
-// queues for permits. See docs/adr/0062.
+// queues for permits. See docs/design/queues.md#tickets-and-permits.
 
 // ticket is a ticket of an instance. Its embedded fields are durable.
 //

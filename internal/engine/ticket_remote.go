@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file moves the request of a ferry to the hidden queue of its application once an attempt has failed (docs/adr/0253).
+// This file moves the request of a ferry to the hidden queue of its application once an attempt has failed
+// (docs/design/calls-between-applications.md#slots-and-retries).
 // The task stays the same, so its id, its time and its last error do.
 //
 // Invariant: an attempt that may have begun under a permit leaves a trace in the log, no later than the release of that

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps present.expiry, which delays deletions after a restore, a jump of the clock or a new IdleTTL (docs/adr/0248).
+// This file keeps present.expiry, which delays deletions after a restore, a jump of the clock or a new IdleTTL
+// (docs/design/clock.md#time-that-does-not-count).
 //
 // Invariants:
 //

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
-// indexer computes the rows of views for instances (docs/adr/0076). Package views has the indexes.
+// indexer computes the rows of views for instances (docs/design/views.md#rows-belong-to-their-instances). Package views has the indexes.
 //
 // Invariants:
 //

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lists and ends the items of an instance: the messages of its inbox, its activities, unreceived requests, and a run that has not begun (docs/adr/0088).
+// This file lists and ends the items of an instance: the messages of its inbox, its activities, unreceived requests, and a run that
+// has not begun (docs/design/messages.md#waiting-work).
 
 // items is an instance with its partition. For a list, the instance may be a copy of a row, which has no volatile state.
 //

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lists and ends the requests that a run has got, and that its code has not received (docs/adr/0183). Such an
+// This file lists and ends the requests that a run has got, and that its code has not received
+// (docs/design/starts-and-signals.md#ending-a-request-that-waits). Such an
 // item keeps the id and the time that it had in the inbox, which are those of its pending answer.
 
 // unreceived returns the answer to such a request, or nil for any other id.

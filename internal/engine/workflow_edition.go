@@ -8,7 +8,7 @@ import (
 )
 
 // This file lets an operator give an open run another edition. A check replays the journal with the header that the
-// run would get, and only a run that fits gets it. See docs/adr/0166.
+// run would get, and only a run that fits gets it. See docs/design/changing-workflows.md#a-run-is-bound-when-it-begins.
 
 // setEdition serves msg.OperationSetEdition and its dry run.
 func (q request) setEdition() {
@@ -76,7 +76,8 @@ func endEditionCheck(p *Partition, t *msg.Turn, o *msg.Outcome) *msg.Error {
 }
 
 // This file keeps the choices of a run open until it begins: its queue, and the edition of a pass. Only a deployment
-// changes them, so a run that has had a turn in this process needs no look. See docs/adr/0166.
+// changes them, so a run that has had a turn in this process needs no look.
+// See docs/design/changing-workflows.md#a-run-is-bound-when-it-begins.
 
 // adoptCode gives an open run that is in no turn the choices of the present program.
 func (i *instance) adoptCode(p *Partition) {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the engine's part in the turns that local steps divide. See docs/adr/0170.
+// This file has the engine's part in the turns that local steps divide. See docs/design/workflows.md#local-steps.
 
 // chooseNext decides, before the record of a turn that a local step has ended, whether the next turn takes inputs. One that does
 // runs no local code, because its repeat after a crash could get more inputs, and then give the step another id.

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps and shows the progress of runs, which is a part of their headers. See docs/adr/0066.
+// This file keeps and shows the progress of runs, which is a part of their headers. See docs/design/workflows.md#progress.
 
 // progressAfter returns the progress of a run after a turn: the one in the header, unless the turn has another.
 func progressAfter(w *msg.Workflow, o *msg.Outcome) *msg.Payload {

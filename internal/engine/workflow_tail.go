@@ -10,7 +10,7 @@ import (
 )
 
 // This file carries cancellations, signals and callers over the tail call of a workflow. See
-// docs/adr/0052.
+// docs/design/starts-and-signals.md#delayed-starts.
 
 // hopsMax bounds the runs that pass one signal on. Ended runs may name each other as their next.
 const hopsMax = 256
@@ -72,7 +72,8 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	if direct {
 		to = w.Callers[0]
 	} else if len(w.Callers) == 0 {
-		// No caller waits for an error, so a tail call that fails without an effect becomes a dead letter (ADR 0055).
+		// No caller waits for an error, so a tail call that fails without an effect becomes a dead letter
+		// (docs/design/messages.md#dead-letters).
 		kind = msg.MessageSend
 	}
 

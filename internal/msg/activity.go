@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// This file has the nouns of activities that run at most once (docs/adr/0196), or on the worker of a key (docs/adr/0197).
+// This file has the nouns of activities that run at most once (docs/design/activities.md#at-most-once), or on the worker of a key
+// (docs/design/workers.md#worker-keys).
 // Both need FormatRules.
 
 // Once is the state of a task whose function begins at most once. It is 0 for other tasks. The numbers are stored.
@@ -73,7 +74,7 @@ func WorkerKeyOf(key string) uint32 {
 	return max(binary.BigEndian.Uint32(sum[:]), 1)
 }
 
-// This file has the names of places (docs/adr/0262). A place is a part of a pool, and its name is "pool/place".
+// This file has the names of places (docs/design/workers.md#places). A place is a part of a pool, and its name is "pool/place".
 
 // PoolOf returns the pool of a name, which is that of a pool or of a place.
 func PoolOf(name string) string {
@@ -103,7 +104,7 @@ func (r *TaskRun) Survival() *TaskOutcome {
 	return &TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Survived: true}
 }
 
-// This file defines the nouns with which a stream learns the end of its activity (docs/adr/0185).
+// This file defines the nouns with which a stream learns the end of its activity (docs/design/feeds.md#settling-a-part).
 
 // StreamSettleHandler is the handler of a stream's key that takes a Settlement.
 const StreamSettleHandler = "settle"
@@ -241,7 +242,7 @@ func (o *TaskOutcome) CountsWhenLate() bool {
 }
 
 // This file lets a failed step keep its Attempt.ID when a restart repeats it. All of it needs RulesDefaults.
-// See docs/adr/0239.
+// See docs/design/restarts.md#force.
 
 // TaskToken has the parts of TaskRun.Token that differ among the tasks of an instance. The zero value means none.
 type TaskToken struct {

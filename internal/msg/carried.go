@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file defines carried headers: those that an application lets follow its work (docs/adr/0187).
+// This file defines carried headers: those that an application lets follow its work (docs/design/workflows.md#carried-headers).
 
 // The limits of carried headers. Each open task and message has a copy, so they add about 3 KiB to it at most.
 const (

@@ -1,6 +1,7 @@
 package msg
 
-// This file defines the nouns of erasures (docs/adr/0097). Steps and their replies travel as JSON.
+// This file defines the nouns of erasures (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure). Steps and their replies
+// travel as JSON.
 
 // ErasureAction is the type of a step of an erasure.
 type ErasureAction string

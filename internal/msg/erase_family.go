@@ -1,7 +1,7 @@
 package msg
 
 // Family is kept by an erased id in a program with other applications, so that a later erasure can name what is left
-// there (docs/adr/0248). It has ids, and no other data of the runs. It is replaced and never changed.
+// there (docs/design/clock.md#time-that-does-not-count). It has ids, and no other data of the runs. It is replaced and never changed.
 type Family struct {
 	Request Fingerprint `json:",omitzero"` // of the bulk erasure that has selected the id; see Survey.ErasedBy
 	Members []Member    `json:",omitzero"` // the descendants that were erased with the id

@@ -2,7 +2,8 @@ package msg
 
 import "encoding/json"
 
-// This file defines the search for the messages that erased runs have sent (docs/adr/0128). It travels as JSON.
+// This file defines the search for the messages that erased runs have sent
+// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute). It travels as JSON.
 
 // Holding is a part of a partition that holds messages. A message only passes them in this order.
 type Holding string

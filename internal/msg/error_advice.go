@@ -2,7 +2,7 @@ package msg
 
 import "time"
 
-// This file tells callers whether a retry can help. See docs/adr/0218.
+// This file tells callers whether a retry can help. See docs/design/requests.md#answers-that-invite-a-retry.
 
 // Advice tells the direct caller of a request about a retry. It is never stored: it concerns one identity, and
 // would be wrong for the next receiver of the error.

@@ -7,7 +7,7 @@ import (
 )
 
 // This file has all guesses from the texts of errors. They stand in for facts that are missing, because an earlier
-// release has written the error, or because the code has kept only its text. See docs/adr/0120.
+// release has written the error, or because the code has kept only its text. See docs/design/restarts.md#recorded-facts.
 
 // Earlier releases gave these errors no impact, so the texts must not change.
 const (

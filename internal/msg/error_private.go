@@ -7,7 +7,7 @@ import (
 )
 
 // This file records which part of an error's message is private: the text of a panic, a plain error or
-// a fault, which may contain secrets. See docs/adr/0126.
+// a fault, which may contain secrets. See docs/design/access.md#redacting-replies.
 
 // Private is a text that Errorf records as private.
 type Private string

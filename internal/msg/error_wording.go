@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// This file has the errors whose words decide something, each constructor beside its predicate (docs/adr/0127).
+// This file has the errors whose words decide something, each constructor beside its predicate
+// (docs/design/code-structure.md#hidden-kinds).
 // The words are in journals, or reach clients and nodes of other releases, so they are a format: the golden texts in
 // error_wording_test.go must match for ever. A new decision gets a code in Error.Also, and no words.
 

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file defines the times that bring data no nearer to its deletion (docs/adr/0248).
+// This file defines the times that bring data no nearer to its deletion (docs/design/clock.md#time-that-does-not-count).
 
 // Expiry has the facts that, beside the calendar, decide when the data of a partition expires. It is replaced and never changed.
 type Expiry struct {

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// This file defines the field log, which tells a field that a program has lost from one that it never had (docs/adr/0099).
+// This file defines the field log, which tells a field that a program has lost from one that it never had
+// (docs/design/changing-types.md#the-field-log).
 
 // AnyTime is the time of a value that any earlier program may have written.
 const AnyTime Time = 1

@@ -6,7 +6,7 @@ import (
 )
 
 // This file records the outline of a type for which the field log has no room. Its large parts are opaque there, so the
-// program's own fields beside them keep their protection (docs/adr/0212).
+// program's own fields beside them keep their protection (docs/design/changing-types.md#large-types).
 //
 // An outline needs FormatDefaults. Release 0.9.0 takes it for an earlier type, and fills the log for good when it finds no
 // room for the rest of a state.

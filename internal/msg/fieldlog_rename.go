@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file decides from the two types of a deployment which fields it has renamed (docs/adr/0168).
+// This file decides from the two types of a deployment which fields it has renamed (docs/design/changing-types.md#renamed-inputs).
 
 // Rename is a field that a deployment has removed while it added others in its place.
 type Rename struct {

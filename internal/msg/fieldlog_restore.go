@@ -3,7 +3,7 @@ package msg
 import "strconv"
 
 // restoresSlot has a path for each restore of the data: its time in nanoseconds. Replicas and transfers copy the
-// field log, so they keep it. See docs/adr/0196.
+// field log, so they keep it. See docs/design/activities.md#at-most-once.
 const restoresSlot Slot = "restores"
 
 // RestoreRule returns the entry that records a restore, also in a full log.

@@ -7,7 +7,7 @@ import (
 )
 
 // This file shares the room of the field log between the slots. A full log records nothing ever again, so a large
-// type goes without a record before it takes the protection from all others (docs/adr/0212).
+// type goes without a record before it takes the protection from all others (docs/design/changing-types.md#large-types).
 
 const (
 	// fieldLogBytesMax bounds the log, which is a part of each checkpoint. It has room for about 10,000 changes.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// This file has the parts of the field log that concern entities (docs/adr/0113).
+// This file has the parts of the field log that concern entities (docs/design/changing-types.md#migrations).
 
 // LayoutSlot returns the slot that records how one version of a kind stores its maps and lists.
 func LayoutSlot(kind string, version int) Slot {

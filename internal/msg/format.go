@@ -9,7 +9,7 @@ const FormatQueues = 2
 const FormatRows = 3
 
 // FormatAnnounced is the number that release 0.4.0 announces in place of its newest format, so that others can tell it from
-// release 0.3.0. No data has this number (docs/adr/0096).
+// release 0.3.0. No data has this number (docs/design/compatibility.md#the-gate).
 const FormatAnnounced = 4
 
 // FormatBucket is the format of a cluster's tables when its files are in a bucket, and its data has FormatRows. The
@@ -17,10 +17,11 @@ const FormatAnnounced = 4
 const FormatBucket = 5
 
 // FormatFacts is the format that has the seeds of runs, the nonces of tasks, and other facts that older releases would
-// guess. It includes FormatRows (docs/adr/0117).
+// guess. It includes FormatRows (docs/design/compatibility.md#the-gate).
 const FormatFacts = 6
 
-// FormatRules is the format whose journals name the rules that they follow. It includes FormatFacts (docs/adr/0164).
+// FormatRules is the format whose journals name the rules that they follow. It includes FormatFacts
+// (docs/design/compatibility.md#the-gate).
 const FormatRules = 7
 
 // FormatDefaults is the format whose journals may have RulesDefaults. It includes FormatRules.

@@ -41,7 +41,7 @@ type CallMarks struct {
 	LacksKind bool
 }
 
-// StartMarks describes a start. See docs/adr/0189 for those whose policy renews.
+// StartMarks describes a start. See docs/design/starts-and-signals.md#renewing-starts for those whose policy renews.
 type StartMarks struct {
 	// OldAfter marks the start of a parent that follows another run or pass. An ended run that the parent's id has begun
 	// after this time may be a child of those. Earlier ones belong to a run that the parent repeats.
@@ -81,7 +81,8 @@ type QueueMarks struct {
 	Permits string // of a call: Workflow.Permits of the caller
 }
 
-// RemoteMarks describes the work between two applications (docs/adr/0230 and 0231).
+// RemoteMarks describes the work between two applications (docs/design/calls-between-applications.md#the-calling-side and
+// docs/design/calls-between-applications.md#the-called-side).
 type RemoteMarks struct {
 	// StartKey is the idempotency key of a start. A deputy sends the start with it. A cancellation from another
 	// application stops only a run that this start owns.

@@ -120,7 +120,8 @@ func (o Operation) WorksOnViews() bool { return operations[o].properties&worksOn
 // OnlyReads reports whether no request with the operation changes anything.
 func (o Operation) OnlyReads() bool { return operations[o].properties&onlyReads != 0 }
 
-// This file has the preconditions with which a request names the target that its caller has seen (docs/adr/0263).
+// This file has the preconditions with which a request names the target that its caller has seen
+// (docs/design/console.md#an-action-names-what-its-question-showed).
 
 // RunReplaced returns the refusal of a request that names another run than the present one.
 func RunReplaced(target Ref, named, present Index) *Error {

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// This file has the stored names of the kinds through which an application calls another one (docs/adr/0230).
+// This file has the stored names of the kinds through which an application calls another one
+// (docs/design/calls-between-applications.md#the-calling-side).
 // Package courier has their code.
 
 // RemotePrefix begins the names of those kinds, and of their activities.
@@ -94,7 +95,8 @@ type Serial struct {
 	Heard uint32 // the checksum of the signals and promises that have led to it
 }
 
-// This file has the nouns with which a request that waits for another application makes room for others (docs/adr/0253).
+// This file has the nouns with which a request that waits for another application makes room for others
+// (docs/design/calls-between-applications.md#slots-and-retries).
 //
 //	first attempt, in a slot of its node ──no answer──▶ hidden queue ──permit──▶ attempt ──no answer──▶ pause
 //	                                                         ▲──────────────────────────────────────────┘
@@ -128,7 +130,8 @@ const VerbDeliver = "deliver"
 // IsRemoteRepeat reports whether the attempts of a task take the permits of such a queue.
 func (t *Task) IsRemoteRepeat() bool { return t.Claim != nil && IsRemoteQueue(t.Claim.Queue) }
 
-// This file defines the nouns of starts that other applications name by their idempotency keys (docs/adr/0231).
+// This file defines the nouns of starts that other applications name by their idempotency keys
+// (docs/design/calls-between-applications.md#the-called-side).
 //
 // The reply to OperationAwait has the ends in Keys and Workflows. They have no fields of their own, because each call
 // copies a Reply.

@@ -6,7 +6,7 @@ import (
 )
 
 // This file defines the nouns of restarts: who has acted on a run, which steps are compensations, and
-// where earlier runs are kept. See docs/adr/0036.
+// where earlier runs are kept. See docs/design/restarts.md#cutting-the-journal.
 
 // ReasonBytesMax bounds the stored part of a reason. A few sentences fit.
 const ReasonBytesMax = 1 << 10

@@ -6,7 +6,7 @@ import (
 )
 
 // This file defines and encodes the decisions of a restart about the descendants of its run. They need FormatRules.
-// See docs/adr/0165.
+// See docs/design/restarts.md#the-plan-for-descendants.
 
 // ChildRun returns the number of the run that has produced an outcome, or 0 if that was not recorded.
 func (d *Delivery) ChildRun() Index {

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// This file defines the notes of a run about the signals that its code has not received (docs/adr/0243). They need
+// This file defines the notes of a run about the signals that its code has not received
+// (docs/design/starts-and-signals.md#signals-that-were-never-received). They need
 // RulesDefaults, and never count requests.
 
 // LettersField is the name of the map with the signals that ended runs and passes have left as dead letters, if those were

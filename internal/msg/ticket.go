@@ -5,7 +5,7 @@ import (
 )
 
 // This file defines the nouns of queues. A queue is a hidden entity that grants permits. The work stays in
-// its instance, which sends a ticket for each attempt or run (docs/adr/0062).
+// its instance, which sends a ticket for each attempt or run (docs/design/queues.md#tickets-and-permits).
 //
 //	instance ── ask ──▶ queue ── accept, if the ticket waits and has Confirm ──▶ instance
 //	                    queue ── grant or refuse ──▶ instance

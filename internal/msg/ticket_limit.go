@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// This file defines the nouns with which a queue limits the invocations of a service (docs/adr/0151).
+// This file defines the nouns with which a queue limits the invocations of a service (docs/design/service-limits.md#limits-are-queues).
 
 // serviceQueuePrefix begins the name of the queue of a limit. No queue of the code has a colon in its name.
 const serviceQueuePrefix = "service:"
@@ -40,7 +40,7 @@ type LimitClaim struct {
 	Order         ClaimOrder
 }
 
-// ClaimOrder is the place of a permit among those that an invocation needs (docs/adr/0184).
+// ClaimOrder is the place of a permit among those that an invocation needs (docs/design/service-limits.md#two-limits).
 type ClaimOrder uint8
 
 // The places of a permit.
@@ -48,7 +48,7 @@ const (
 	ClaimOnly   ClaimOrder = iota
 	ClaimFirst             // of the handler; that of the service follows
 	ClaimSecond            // of the service; the run keeps that of the handler
-	ClaimCallee            // the only one of a callee, for which a second limit must not be in the way (docs/adr/0191)
+	ClaimCallee            // the only one of a callee, for which a second limit must not be in the way (docs/design/service-limits.md#callees)
 )
 
 // PriorityCallee is the priority of a ClaimCallee. Other invocations have 0.

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// This file has the stored forms of the edition of a run. The first edition has none. See docs/adr/0156.
+// This file has the stored forms of the edition of a run. The first edition has none. See docs/design/changing-workflows.md#editions.
 
 // Edition numbers the functions of a workflow, from 1.
 type Edition int

@@ -7,7 +7,7 @@ import (
 )
 
 // This file defines the facts that cancellations, restarts and erasures rely on: the starter of a run, the
-// impact of a failed step, and the steps that have failed a run. See docs/adr/0120.
+// impact of a failed step, and the steps that have failed a run. See docs/design/restarts.md#recorded-facts.
 
 // Starter identifies the workflow id that has started a run, or the start of another application that owns it. It is a
 // hash, so that an erased id leaves no copy.

@@ -138,7 +138,7 @@ func (s *Step) PromiseTag() []byte { return s.Output.Body }
 // SetPromiseTag gives a StepPromise its stored tag.
 func (s *Step) SetPromiseTag(tag []byte) { s.Output.Body = tag }
 
-// This file defines and encodes the record of a run's ids and random numbers. See docs/adr/0118.
+// This file defines and encodes the record of a run's ids and random numbers. See docs/design/ids.md#secrets-seeds-and-nonces.
 
 // DrawKind is the type of the values of a draw. The numbers are stored.
 type DrawKind uint8
@@ -231,7 +231,7 @@ func (d *Decoder) draw() (v Draw) {
 	return v
 }
 
-// This file defines the step with which a run stops a scope. See docs/adr/0158.
+// This file defines the step with which a run stops a scope. See docs/design/ending-runs.md#scopes.
 
 // StoppedAttemptTime bounds the wait for the attempt of a stopped activity. It is the usual timeout of a request
 // that ignores its context.
@@ -310,7 +310,7 @@ func StoppedBy(stop StepNumber) *Error {
 }
 
 // This file has the tags that promises record. The promise's step has the tag as its output, and PromisesField as its
-// value. A promise without one has the tag of its run. See docs/adr/0243.
+// value. A promise without one has the tag of its run. See docs/design/starts-and-signals.md#signals-that-were-never-received.
 
 // OwnTag returns the stored form of the tag that only one promise has, so that its id gives away no other one.
 // Restored is the time of the data's last restore, or 0: the lost server may have given the same step to another question.

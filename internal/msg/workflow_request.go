@@ -1,6 +1,7 @@
 package msg
 
-// This file defines the nouns of requests: signals whose senders get a reply from the run (docs/adr/0160).
+// This file defines the nouns of requests: signals whose senders get a reply from the run
+// (docs/design/starts-and-signals.md#requests-to-a-run).
 
 // RequestsField is the name of the map with the requests that a run has got and has not answered. After the end of
 // its function, it has those that the code has never received. A key is the invocation id in bytes, and the value is

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// activation is the hold of a log group with restored data (docs/adr/0246). It is nil if the group has opened without one.
+// activation is the hold of a log group with restored data (docs/design/cluster-database.md#restored-data-is-held). It is nil if the
+// group has opened without one.
 //
 // Invariants:
 //

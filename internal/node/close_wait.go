@@ -9,13 +9,15 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lets a stop or a move wait for the work of log groups while they still serve (docs/adr/0205).
+// This file lets a stop or a move wait for the work of log groups while they still serve
+// (docs/design/shutdown.md#the-three-phases-of-a-stop).
 
 // Patience is the time that running attempts get while another server waits to take over.
 const Patience = 2 * time.Second
 
 // Work is the work of the log groups that a node runs at one moment. It is an interface, so that the types of package
-// server do not lead to the engine (docs/adr/0042). The methods of groupWork have the contracts.
+// server do not lead to the engine (docs/design/code-structure.md#public-types-hide-the-engine). The methods of groupWork have the
+// contracts.
 type Work interface {
 	Attempts(chosen func(*msg.TaskRun) bool) []*msg.TaskRun
 	IsEmpty() bool

@@ -16,7 +16,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 )
 
-// This file shares each node's view of the bucket, and ends the openings of a node that cannot read it (docs/adr/0130).
+// This file shares each node's view of the bucket, and ends the openings of a node that cannot read it
+// (docs/design/cluster-files.md#faults-of-the-bucket).
 
 // Bucket is a node's connection to the bucket of its cluster. No method waits.
 type Bucket interface {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/watch"
 )
 
-// This file connects a node to package fitness (docs/adr/0176).
+// This file connects a node to package fitness (docs/design/clusters.md#nodes-that-are-cut-off).
 
 // judgeFitness gives the member the verdict about a directory, and prepares the next report.
 func (n *ClusterNode) judgeFitness(d *host.Directory) {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// This file divides the CPU of a cluster's node among its log groups (docs/adr/0108).
+// This file divides the CPU of a cluster's node among its log groups (docs/design/cluster-placement.md#placement-follows-the-load).
 
 // timed is a program that adds the time of its turns to a sum.
 type timed struct {

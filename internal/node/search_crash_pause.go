@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 )
 
-// This file chooses and describes the attempts that wait in a crash pause (docs/adr/0225).
+// This file chooses and describes the attempts that wait in a crash pause (docs/design/crashing-inputs.md#the-pause-under-kubernetes).
 
 // suspectsShownMax bounds the suspects in an overview to a part of a screen. The log names all.
 const suspectsShownMax = 10

@@ -17,7 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// A purge is a compaction after which no file has deleted data (docs/adr/0098). It rewrites the rows, and then lets
+// A purge is a compaction after which no file has deleted data
+// (docs/design/encryption-and-erasure.md#purging-deleted-data-from-the-files). It rewrites the rows, and then lets
 // the host remove the old files. The second part may have to wait for a replica or a backup, and is repeated alone.
 
 const (

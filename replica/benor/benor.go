@@ -14,7 +14,7 @@
 //     can grow exponentially with the number of nodes.
 //
 // Bounds: one record, and at most n/2 received votes among n nodes, however many rounds pass. A
-// record or a message has at most 14 bytes. See docs/adr/0202.
+// record or a message has at most 14 bytes. See docs/design/replica-components.md#ben-ors-consensus-with-bounded-memory.
 package benor
 
 import (

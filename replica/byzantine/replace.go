@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/replica/codec"
 )
 
-// A replacement has three steps; docs/adr/0201 says why they are safe.
+// A replacement has three steps; docs/design/replica-components.md#a-byzantine-log-changes-its-members-by-epochs says why they are safe.
 //
 //  1. A quorum of the members that stay approves it. Their votes make a motion.
 //  2. The log orders the motion like a request. Its slot is the last of the epoch.

@@ -19,7 +19,8 @@ import (
 )
 
 // A key can be installed again on an empty disk, so it does not prove that a node still has its promises. A node
-// therefore draws a name for its history when it begins one, and shows it in its certificate (docs/adr/0179).
+// therefore draws a name for its history when it begins one, and shows it in its certificate
+// (docs/design/replicas.md#a-replica-votes-only-with-its-history).
 
 // inherited names a history that has begun without a name, as in releases up to 0.5.0. It is never a new one.
 const inherited = "inherited"

@@ -2,7 +2,7 @@ package live
 
 // A summary is a record that says no more than the earlier records of its store, such as a snapshot of a log. So the
 // node need not wait for a large one: its pieces go into later batches, and the earlier records count until the last
-// piece is durable (docs/adr/0259).
+// piece is durable (docs/design/replica-package.md#snapshots-are-written-in-pieces-and-not-kept).
 
 import (
 	"encoding/binary"

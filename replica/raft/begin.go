@@ -13,7 +13,8 @@ import (
 )
 
 // A majority of nodes that have lost their disks looks like a new group. So a wary node without entries stands for
-// election only when all first voters have granted its pre-vote, which a node with entries never does (docs/adr/0249).
+// election only when all first voters have granted its pre-vote, which a node with entries never does
+// (docs/design/replicas.md#empty-nodes-never-replace-a-group).
 
 // waitingTicks is the time between two looks at whether a wait deserves a warning: 5 s by default.
 const waitingTicks = 100

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// This file keeps an action to the targets that its question has shown (docs/adr/0263). The question reads their
+// This file keeps an action to the targets that its question has shown
+// (docs/design/console.md#an-action-names-what-its-question-showed). The question reads their
 // identities, its form carries them, and the confirmation passes them to the server, which refuses any other target.
 
 // confirmedSuffix follows the name of an action in the form of its question. A node of release 0.10.0 expects it.

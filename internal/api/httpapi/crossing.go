@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// This file serves the requests of other applications (docs/adr/0231).
+// This file serves the requests of other applications (docs/design/calls-between-applications.md#the-called-side).
 
 const parameterRemote = "remote"
 

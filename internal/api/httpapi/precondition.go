@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file parses the preconditions with which a request names the target that its caller has seen (docs/adr/0263).
+// This file parses the preconditions with which a request names the target that its caller has seen
+// (docs/design/console.md#an-action-names-what-its-question-showed).
 
 var (
 	presentRunParameter = described(queryParameter("run", numberSchema), "Refuse the request unless this is the present run, or an earlier pass of it")

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
-// This file sums up the requests to other applications (docs/adr/0230).
+// This file sums up the requests to other applications (docs/design/calls-between-applications.md#the-calling-side).
 
 // remoteOf returns the application to which the instances of a kind pass requests on, or nil.
 func (r *Reader) remoteOf(kind string) *msg.Remote {

@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file lets an action take only the rows that its dry run has counted (docs/adr/0263).
+// This file lets an action take only the rows that its dry run has counted
+// (docs/design/console.md#an-action-names-what-its-question-showed).
 
 const (
 	// tokenPrefix keeps the token of no rows from being empty, which could be taken for no token.

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// This file tells another application how its starts have ended (docs/adr/0231).
+// This file tells another application how its starts have ended (docs/design/calls-between-applications.md#the-called-side).
 
 // timeouts is the type of context.WithTimeout.
 type timeouts = func(context.Context, time.Duration) (context.Context, context.CancelFunc)

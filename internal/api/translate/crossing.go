@@ -14,7 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// This file serves the requests of other applications, which repeat a request until its answer is marked (docs/adr/0231).
+// This file serves the requests of other applications, which repeat a request until its answer is marked
+// (docs/design/calls-between-applications.md#the-called-side).
 
 // setRemote completes the request of another application, and checks it.
 func (p *Parsed) setRemote(request *msg.Request) *msg.Error {

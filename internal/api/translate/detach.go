@@ -10,7 +10,8 @@ import (
 )
 
 // This file copies the requests of callers in the process. The engine keeps keys and headers long after a call,
-// while a server such as fasthttp overwrites the memory of a request's strings with the next request (docs/adr/0223).
+// while a server such as fasthttp overwrites the memory of a request's strings with the next request
+// (docs/design/api.md#requests-are-copied-where-they-enter).
 
 // detach replaces each string, slice and map of a request by one that shares no memory with the caller.
 func (c *conn) detach(r *client.Request) {

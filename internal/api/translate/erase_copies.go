@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-// This file erases the copies that the server's own entities have of a target, and names what is left (docs/adr/0128).
+// This file erases the copies that the server's own entities have of a target, and names what is left
+// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
 // It runs before the targets are removed, so that a repeat by an attribute still finds them.
 
 // ask sends a request with the deadline of the erasure.

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
-// This file names the data that erased instances have given to other applications, or are about to (docs/adr/0230).
+// This file names the data that erased instances have given to other applications, or are about to
+// (docs/design/calls-between-applications.md#the-calling-side).
 
 // remoteSearch has its own list, so that no other leftover displaces the id of a remote run.
 type remoteSearch struct {

@@ -23,7 +23,8 @@ const (
 	sparedMax = 100
 )
 
-// Eraser sends the steps of one erasure (docs/adr/0097). It keeps no progress: a run is removed after its children and its
+// Eraser sends the steps of one erasure (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure). It keeps no progress: a run
+// is removed after its children and its
 // answers, so a repeat finds all that is left, also by an attribute. The targets in a partition share its searches.
 type Eraser struct {
 	Door     Door
@@ -112,7 +113,7 @@ func (e *Eraser) Erase(ctx context.Context, targets []msg.Ref) []*msg.Error {
 	e.forgetAnswers(ctx, all)
 
 	// Remove children before their parents. As long as a parent exists, its journal names its children, so the
-	// repeat of an interrupted erasure finds the rest (ADR 0097).
+	// repeat of an interrupted erasure finds the rest (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure).
 	for _, list := range slices.Backward(generations) {
 		e.each(len(list), func(n int) { e.remove(ctx, list[n]) })
 	}

@@ -91,7 +91,7 @@ func (c *conn) invokeFeed(ctx context.Context, r client.Request) (client.Reply, 
 }
 
 // OpenStream completes a write to a key of a stream. If the key's answer names an activity, it waits until that has
-// stored the key, so that no crash leaves the values of a lost execution. See docs/adr/0193.
+// stored the key, so that no crash leaves the values of a lost execution. See docs/design/feeds.md#settling-a-part.
 func OpenStream(ctx context.Context, d Door, key msg.Ref, answered []byte) *msg.Error {
 	return openStream(ctx, d, sendingTo(d), key, answered)
 }

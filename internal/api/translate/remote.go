@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
-// This file shows the requests to other applications as their senders have made them (docs/adr/0230).
+// This file shows the requests to other applications as their senders have made them
+// (docs/design/calls-between-applications.md#the-calling-side).
 
 // EnclosedRequest returns the request for another application in an input of a kind. The target is nil if it has none.
 func EnclosedRequest(served []msg.Kind, kind, handler string, input msg.Payload) (courier.Request, *answer.RemoteTarget) {

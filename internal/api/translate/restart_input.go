@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file tells the new input of a restart from options that a caller has put into the body (docs/adr/0135).
+// This file tells the new input of a restart from options that a caller has put into the body
+// (docs/design/api.md#options-in-the-body-of-a-restart).
 
 // CheckRestartInput refuses a body that asks for a dry run, or has options and no other member that the workflow knows,
 // unless the workflow knows those options. The options are the names of the query's parameters.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file reads the descendants of a run for its restart, on whichever nodes they are (docs/adr/0165).
+// This file reads the descendants of a run for its restart, on whichever nodes they are (docs/design/restarts.md#the-plan-for-descendants).
 
 const (
 	plansMax      = 8 // for one restart
@@ -48,7 +48,7 @@ func SendRestart(ctx context.Context, d Door, restart *msg.Request) msg.Reply {
 		}
 
 		// The run's calls keep changing. From now on only the covered ones have to be as they were read, or
-		// a busy run could never be restarted (ADR 0165).
+		// a busy run could never be restarted (docs/design/restarts.md#the-plan-for-descendants).
 		if n >= exactPlansMax {
 			plan.Basis = plan.LooseBasis
 		}

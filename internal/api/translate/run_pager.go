@@ -16,7 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lets the pages of a loop over a list of runs share one search (docs/adr/0254).
+// This file lets the pages of a loop over a list of runs share one search (docs/design/indexes.md#loops-over-runs).
 
 const (
 	// placesAheadMax bounds the places that one scan finds for later pages. It needs about 20 MB for them.

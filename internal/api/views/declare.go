@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/declared"
 )
 
-// This file sets and deletes declared views (docs/adr/0077). After an error, a repeat brings all partitions in step.
+// This file sets and deletes declared views (docs/design/cloudstate.md#declared-views). After an error, a repeat brings all
+// partitions in step.
 
 // Set declares a view or replaces its rule, and returns it. Its rows are built unless the declaration is the same.
 func (v *Views) Set(ctx context.Context, name string, rule declared.Rule) (*View, *msg.Error) {

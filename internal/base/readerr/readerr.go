@@ -1,5 +1,5 @@
 // Package readerr marks the errors of requests that change nothing. An activity that returns such an error has left
-// no change in doubt, even if the request has no answer (docs/adr/0232).
+// no change in doubt, even if the request has no answer (docs/design/requests.md#an-attempt-follows-its-own-clients).
 //
 // The marks lie outside of the errors. Programs compare a public error type field by field, so a new field with a
 // value would change their results, and an unexported one would make some libraries panic.

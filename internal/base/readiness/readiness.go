@@ -1,5 +1,5 @@
 // Package readiness has the parts that servers, sidecars and proxies share to report whether they are
-// ready (docs/adr/0054).
+// ready (docs/design/clusters.md#readiness).
 //
 // Invariants:
 //

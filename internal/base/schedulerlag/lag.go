@@ -1,5 +1,6 @@
 // Package schedulerlag predicts how long a process may be silent because its goroutines wait for the processors. A node
-// announces that time, so that the others do not take it for dead (docs/adr/0174 and 0195).
+// announces that time, so that the others do not take it for dead (docs/design/overload.md#a-cpu-starved-node-delays-failover and
+// docs/design/overload.md#the-notice).
 //
 // Invariants:
 //

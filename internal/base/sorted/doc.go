@@ -2,7 +2,7 @@
 //
 // The compiler instantiates a generic type again in every package whose types lead to it. The types of this package
 // therefore hold their tree in an interface, and reach it only in functions that are neither generic nor inlined
-// (docs/adr/0042).
+// (docs/design/code-structure.md#public-types-hide-the-engine).
 //
 // Invariants:
 //

@@ -1,5 +1,5 @@
 // Package tracecontext puts the two headers of W3C Trace Context into one text, so that the state travels
-// with each stored traceparent (docs/adr/0133).
+// with each stored traceparent (docs/design/observability.md#deliveries-keep-the-trace-of-their-cause).
 //
 // Invariants:
 //

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// This file recognises the differences that a machine causes by its time zone or its processor (docs/adr/0219).
+// This file recognises the differences that a machine causes by its time zone or its processor
+// (docs/design/changing-workflows.md#time-zones-and-rounding).
 
 // floatDriftMax is the part of their size by which two floats may differ. A fused multiply-add saves one rounding
 // of about 1e-16, so this allows for some dozens of them.

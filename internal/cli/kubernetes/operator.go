@@ -1,5 +1,5 @@
 // Package kubernetes is the operator: the server of the admission webhook, its certificate, and
-// the controller of Cloudstate's StatefulService. docs/adr/0079 gives the reasons.
+// the controller of Cloudstate's StatefulService. docs/design/kubernetes-operator.md#the-operator-for-kubernetes gives the reasons.
 //
 // Invariants:
 //

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Data and nodes of release 0.3.0 recognise a repeat by these values (docs/adr/0100).
+// Data and nodes of release 0.3.0 recognise a repeat by these values (docs/design/log.md#hashes).
 func TestFingerprintsAreThoseOfEarlierReleases(t *testing.T) {
 	r := &msg.Request{Target: msg.Ref{Kind: "account", Key: "alice"}, Payload: msg.Payload{Body: []byte(`"x"`)}, Identity: msg.Identity{IdempotencyKey: "k"}}
 	task := msg.TaskRun{Target: r.Target, Task: msg.Task{Run: 7, Step: 2}}

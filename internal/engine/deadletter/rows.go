@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps the letters of a partition with rows (docs/adr/0138). Each letter has a row. Once the letters have
+// This file keeps the letters of a partition with rows (docs/design/messages.md#dead-letters-beyond-memory). Each letter has a row.
+// Once the letters have
 // exceeded their limits, the table is spilled for good: memory has only the changes that are not written yet, and a
 // second row finds each letter by its target. A read that fails panics with a rows.Failure.
 

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the part of a search that is about attempts of activities (docs/adr/0090).
+// This file has the part of a search that is about attempts of activities (docs/design/deadlocks.md#attempts-their-calls-and-their-slots).
 
 const (
 	// CallsMax bounds the calls of one attempt that a search follows, like the steps of a run.

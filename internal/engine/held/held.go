@@ -1,4 +1,5 @@
-// Package held keeps the commands of a partition that wait for its store, and the loads of their rows (docs/adr/0102).
+// Package held keeps the commands of a partition that wait for its store, and the loads of their rows
+// (docs/design/rows.md#the-order-of-held-commands).
 //
 // Invariants:
 //

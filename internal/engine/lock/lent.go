@@ -9,7 +9,7 @@ import (
 )
 
 // This file keeps the runs apart that work under the locks of one holder. Their requests carry the holder's lock, so
-// the real key cannot tell them apart. Each of them locks a lent key instead. See docs/adr/0121.
+// the real key cannot tell them apart. Each of them locks a lent key instead. See docs/design/locks.md#children-and-lent-keys.
 
 // Borrows reports whether a run works under the locks of its parent.
 func Borrows(w *msg.Workflow) bool { return !w.Hold.IsZero() }

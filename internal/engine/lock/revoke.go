@@ -8,7 +8,7 @@ import (
 
 // This file takes the keys of its parent away from a run that is terminated or restarted. Its requests and those of
 // its descendants may still be under way, so the real keys must refuse them before another run continues.
-// See docs/adr/0144.
+// See docs/design/locks.md#revoking-a-stopped-child.
 //
 // The mode with Updates and without Shared is that of no lock. In a list of keys it marks a real key that a run
 // borrows, and among the stored holders of a key it marks a revoked borrower.

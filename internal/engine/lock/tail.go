@@ -5,7 +5,8 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 // This file carries a lock over tail calls. The entity that makes one does not know the keys of the
 // holder, so the target decides: the tail call is processed under the lock where the holder has the key,
 // and as any other message elsewhere. Such a tail call has Keys, and the holder is the last of its Chain.
-// It has no Hold, for which earlier releases would refuse it at other keys. See docs/adr/0115.
+// It has no Hold, for which earlier releases would refuse it at other keys.
+// See docs/design/locks.md#every-request-of-a-holder-carries-its-lock.
 
 // HolderOf returns the run whose locks a message may use, or zero.
 func HolderOf(m *msg.Message) msg.Holder {

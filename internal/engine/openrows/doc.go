@@ -1,6 +1,6 @@
 // Package openrows is the index of a partition's open work: its timers, its waiting items, and the entities that the
 // overview reports. It also counts the entities of each kind. So those lists and the overview read no idle instance
-// (docs/adr/0255).
+// (docs/design/indexes.md#the-index-of-open-work).
 //
 // Invariants:
 //

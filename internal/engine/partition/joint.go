@@ -19,7 +19,7 @@ const tiedBytesMax = 64 << 10
 // concurrent use.
 //
 // A log group may get a message of another one before its record is durable, if Tie allows it. The
-// joint has one set of tied committers (docs/adr/0082). Invariants:
+// joint has one set of tied committers (docs/design/clusters.md#shared-commits-and-ties). Invariants:
 //
 //  1. The tied committers hand out frames only together, as one Part, and only while none of them
 //     is in a commit. The frame of each has all records that another one was allowed to see.

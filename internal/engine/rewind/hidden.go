@@ -7,7 +7,7 @@ import (
 )
 
 // This file repeats the children of runs whose journals are gone. No verdict can name those children, so the lineage of the
-// restarted run names their parents, and the new starts pass that on. See docs/adr/0165.
+// restarted run names their parents, and the new starts pass that on. See docs/design/restarts.md#the-plan-for-descendants.
 
 // HiddenMax bounds those parents, apart from the ones that the restarted run itself calls by a fixed id.
 const HiddenMax = passedMax

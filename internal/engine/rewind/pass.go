@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds the passes that have only waited, and can thus begin again in another edition. See docs/adr/0166.
+// This file finds the passes that have only waited, and can thus begin again in another edition.
+// See docs/design/changing-workflows.md#a-run-is-bound-when-it-begins.
 
 // IdlePass returns the start and the signals of a pass that follows another one, and has made no step, drawn no value,
 // read no time and received nothing. It returns nil for any other run. A paused pass could not begin again, so it does not count.

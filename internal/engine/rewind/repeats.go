@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file finds the effects that a restart would repeat, and refuses it unless it is forced. See docs/adr/0239.
+// This file finds the effects that a restart would repeat, and refuses it unless it is forced. See docs/design/restarts.md#force.
 
 // Effect tells why a step must not be repeated without force.
 type Effect uint8

@@ -1,5 +1,6 @@
 // Package rows is the port between partitions and the store of their log group: sorted rows, of which
-// memory is a cache (docs/adr/0071). Package lsm implements it with Pebble, and package flat for the simulator.
+// memory is a cache (docs/design/rows.md#memory-is-a-cache-of-rows). Package lsm implements it with Pebble, and package flat for the
+// simulator.
 //
 // Invariants:
 //

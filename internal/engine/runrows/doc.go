@@ -1,5 +1,5 @@
 // Package runrows is the index of a partition's runs: a row for each run, sorted by workflow, class and start, and
-// the number of rows in each group. So a page of runs and its totals read no other runs (docs/adr/0143).
+// the number of rows in each group. So a page of runs and its totals read no other runs (docs/design/indexes.md#the-index-of-runs).
 //
 // Invariants:
 //

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/view"
 )
 
-// This file selects runs by an attribute, and notes those that it cannot judge (docs/adr/0128).
+// This file selects runs by an attribute, and notes those that it cannot judge
+// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
 
 // deriveWork is the work of deriving an attribute, which takes a goroutine and decodes an input.
 const deriveWork = 16

@@ -10,7 +10,7 @@ import (
 )
 
 // This file lets filters find a request to another application by its target there, which lists show as KIND/KEY.
-// Its stored key is a hash. Package courier defines the JSON of a request (docs/adr/0230).
+// Its stored key is a hash. Package courier defines the JSON of a request (docs/design/calls-between-applications.md#the-calling-side).
 
 // passesOn reports whether Remote has added a kind. The name decides only if the program lacks the kind.
 func (s *Scan) passesOn(kind string) bool {

@@ -1,5 +1,5 @@
 // Package viewrows keeps the sorted rows of a partition's views, and the sets of changed rows for their feeds.
-// Memory has only the changes that the store may lack (docs/adr/0076).
+// Memory has only the changes that the store may lack (docs/design/views.md#rows-belong-to-their-instances).
 //
 // Invariants:
 //

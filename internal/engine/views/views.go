@@ -1,5 +1,5 @@
 // Package views keeps the settings of a partition's views: the declared indexes, the progress of their builds,
-// and the feeds (docs/adr/0076). Package viewrows has the sorted rows.
+// and the feeds (docs/design/views.md#rows-belong-to-their-instances). Package viewrows has the sorted rows.
 //
 // Invariants:
 //

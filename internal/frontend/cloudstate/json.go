@@ -27,7 +27,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/declared"
 )
 
-// This file turns states and events into JSON, for views and sources (docs/adr/0077).
+// This file turns states and events into JSON, for views and sources (docs/design/cloudstate.md#declared-views).
 
 // levelsMax bounds the messages within messages.
 const levelsMax = 100

@@ -15,7 +15,7 @@ import (
 )
 
 // This file has the schema of an application: an entity with the descriptors of its latest proxy. Events pass it on
-// their way to a source, and become JSON (docs/adr/0077).
+// their way to a source, and become JSON (docs/design/cloudstate.md#declared-views).
 
 // The handlers of a schema.
 const (

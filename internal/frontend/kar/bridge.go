@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file has an actor's part in topics that are a broker's (docs/adr/0070).
+// This file has an actor's part in topics that are a broker's (docs/design/cloudstate.md#topics-of-a-broker).
 
 // The headers of HandlerChange with a subscription to such a topic. The repeat of a request must have the same
 // body, but has other offsets.

@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps the turns of this package within their records. The engine would make a dead letter of a
-// larger one, and the actor or the caller would wait for ever. See docs/adr/0235.
+// larger one, and the actor or the caller would wait for ever. See docs/design/kar.md#the-end-of-a-method-always-fits-its-record.
 
 const (
 	// valueBytesMax is the engine's limit of one value, and of the turn of a promise.

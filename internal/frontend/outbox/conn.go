@@ -129,7 +129,7 @@ func (c *conn) transact(ctx context.Context, queue func(*pgx.Batch)) error {
 		return errHidden
 	case refused && isOfPolicy(failure):
 		// With row_security off, PostgreSQL refuses a statement that a policy could filter. From now on each transaction
-		// turns it on if the policies show the role any rows (ADR 0182).
+		// turns it on if the policies show the role any rows (docs/design/sources-and-sinks.md#values-owners-and-settings).
 		c.hasPolicies.Store(true)
 		return c.transact(ctx, queue)
 	}

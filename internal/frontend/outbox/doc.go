@@ -1,4 +1,4 @@
-// Package outbox reads the outbox table in a user's PostgreSQL as a broker with one partition (docs/adr/0163).
+// Package outbox reads the outbox table in a user's PostgreSQL as a broker with one partition (docs/design/sources-and-sinks.md#outboxes).
 //
 // Invariants:
 //

@@ -6,7 +6,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// This file gives a topic to one source of one installation (docs/adr/0182). The schema is the user's, and release 0.5.0
+// This file gives a topic to one source of one installation (docs/design/sources-and-sinks.md#values-owners-and-settings). The schema
+// is the user's, and release 0.5.0
 // compares the column source with a name. So the installation has a row of its own, whose name no topic can have.
 
 // owner is SOURCE@INSTALLATION, or only the source if its installation has no id.

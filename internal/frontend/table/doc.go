@@ -1,4 +1,4 @@
-// Package table writes the rows of views to tables of a user's PostgreSQL (docs/adr/0078).
+// Package table writes the rows of views to tables of a user's PostgreSQL (docs/design/views.md#the-sink-of-a-view).
 //
 // Invariants:
 //

@@ -1,10 +1,11 @@
 // Package compressed makes the stored form of large records. A turn of a workflow has one value several times: as the
-// result of a step, in the outline of the next one, and as the input of its task. See docs/adr/0142.
+// result of a step, in the outline of the next one, and as the input of its task. See docs/design/log.md#compression.
 //
 // A compressed record has the fields 1 to 4 of its record, which backups and recovery read first. Then comes field 60,
 // with all other fields as one block of Snappy. The field is critical, so no older reader takes it for a whole record.
 //
-// The row of an ended run takes the same form, without the first four fields (docs/adr/0175).
+// The row of an ended run takes the same form, without the first four fields
+// (docs/design/ended-runs.md#an-ended-run-is-one-compressed-value).
 //
 // Invariants:
 //

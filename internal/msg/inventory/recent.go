@@ -10,7 +10,7 @@ import (
 )
 
 // This file has the messages with which a check chooses the recent runs, and then reads their journals. The newest
-// runs of a workflow may be in any partition, so no partition can choose alone (docs/adr/0260).
+// runs of a workflow may be in any partition, so no partition can choose alone (docs/design/changing-workflows.md#the-deployment-check).
 
 // RecentRunsMax bounds the ended runs of a workflow that a check replays. A branch that one run in twenty takes
 // is among them 99 times in 100.

@@ -1,5 +1,5 @@
 // Package prelude marks the renewing start that precedes a request to a run. Its sender waits only for the request's
-// reply, so a long conversation must not fill the run's list of callers. See docs/adr/0189.
+// reply, so a long conversation must not fill the run's list of callers. See docs/design/starts-and-signals.md#renewing-starts.
 //
 // Invariants:
 //

@@ -1,4 +1,5 @@
-// Package view has the nouns of views: sorted rows that indexes derive from entities and runs (docs/adr/0076).
+// Package view has the nouns of views: sorted rows that indexes derive from entities and runs
+// (docs/design/views.md#rows-belong-to-their-instances).
 //
 // A source is a part of an instance for which an index makes rows: its root or its run, or one entry of a map.
 // The instance keeps the rows of each source as one entry of a hidden map, and the engine derives the sorted rows

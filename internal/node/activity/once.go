@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// This file gets the engine's consent for the attempt of a task that runs at most once (docs/adr/0196).
+// This file gets the engine's consent for the attempt of a task that runs at most once (docs/design/activities.md#at-most-once).
 
 // consentWaiter gets the refusal of a consent, or nil. It has room for that, because its attempt may have ended.
 type consentWaiter chan *msg.Error

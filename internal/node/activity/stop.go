@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lets a stop or a move wait for attempts, and ends those that lose nothing by it (docs/adr/0205).
+// This file lets a stop or a move wait for attempts, and ends those that lose nothing by it
+// (docs/design/shutdown.md#the-three-phases-of-a-stop).
 
 // scopeHold is a call of Scope.Hold.
 type scopeHold struct {

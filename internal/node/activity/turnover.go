@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
-// This file keeps the requests that wait for another application from filling the slots of new ones (docs/adr/0253).
+// This file keeps the requests that wait for another application from filling the slots of new ones
+// (docs/design/calls-between-applications.md#slots-and-retries).
 // It only ends contexts. The function of the attempt reports what has happened to its request.
 
 // turnoverEvery is the time between two looks at a line with more attempts than slots.

@@ -15,7 +15,7 @@ import (
 )
 
 // This file replays the ended runs of the last hour. A short workflow seldom has an open run during a check, but it
-// may well have one during the rollout (docs/adr/0260).
+// may well have one during the rollout (docs/design/changing-workflows.md#the-deployment-check).
 
 const (
 	// recentPeriod is the age of the oldest run that is replayed. An older one may be of code that is long gone.

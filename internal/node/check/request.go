@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
-// This file checks the open requests to other applications (docs/adr/0230). Their inputs are read there, not here.
+// This file checks the open requests to other applications (docs/design/calls-between-applications.md#the-calling-side). Their inputs
+// are read there, not here.
 
 // isOwnRemote reports whether a kind is one that Remote has added to the program.
 func (c *Check) isOwnRemote(kind string) bool {

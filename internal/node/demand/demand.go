@@ -1,5 +1,5 @@
 // Package demand measures the work that waits for other processes, or runs in them, so that these can be
-// stopped while there is none (docs/adr/0080).
+// stopped while there is none (docs/design/workers.md#demand-and-scaling-to-zero).
 //
 // Invariants:
 //

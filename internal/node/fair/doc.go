@@ -1,5 +1,5 @@
 // Package fair orders attempts that wait for room, so that the order of their queues still holds there
-// (docs/adr/0086).
+// (docs/design/workers.md#the-line-for-slots).
 //
 // Invariants:
 //

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file divides an await among the partitions of its starts, and merges their replies (docs/adr/0231).
+// This file divides an await among the partitions of its starts, and merges their replies
+// (docs/design/calls-between-applications.md#the-called-side).
 //
 // Each partition is first asked without a wait. So one reply has the ends of all partitions, and a partition that cannot
 // be reached differs from one in which nothing has ended. A second request then waits in each partition.

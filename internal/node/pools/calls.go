@@ -13,7 +13,7 @@ import (
 
 // This file shows the search for deadlocks why attempts wait: for slots, or in the requests of their functions. A
 // log group does not know the holders in other groups, so a full worker lists them. The list may be stale, because
-// the search checks each holder at its owner (docs/adr/0090).
+// the search checks each holder at its owner (docs/design/deadlocks.md#attempts-their-calls-and-their-slots).
 
 const (
 	// growthLeases is the wait for a slot after which no further worker is expected: a minute by default.

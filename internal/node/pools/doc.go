@@ -1,5 +1,5 @@
 // Package pools runs attempts of activities on workers: processes with the same application, which
-// connect to each node (docs/adr/0065).
+// connect to each node (docs/design/workers.md#leases-and-reports).
 //
 // Both sides are stepped. A Table has the workers and the attempts of a node, and a Worker has the
 // attempts of one process. Package live runs them with connections, and the simulated worlds with events.

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file assigns the tasks that run at most once (docs/adr/0196). The owner reserves a slot, gets the engine's
+// This file assigns the tasks that run at most once (docs/design/activities.md#at-most-once). The owner reserves a slot, gets the engine's
 // consent, and only then sends the task. So workers need not know the option.
 
 // askToBegin sends the task of a new holding once the engine has consented.

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/fair"
 )
 
-// This file chooses the attempt for a free slot (docs/adr/0086). Each line orders its own attempts. Among the
+// This file chooses the attempt for a free slot (docs/design/workers.md#the-line-for-slots). Each line orders its own attempts. Among the
 // lines of a pool, those with permits take turns with each other and with all work without a queue, in which
 // the oldest attempt is first. A line passes while its queue has a higher priority in another one. Each place
 // has a turn of its own, so a busy place costs no other one a slot.

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/fair"
 )
 
-// This file keeps the attempts that name a place with the workers of that place (docs/adr/0262). A dispatch looks
+// This file keeps the attempts that name a place with the workers of that place (docs/design/workers.md#places). A dispatch looks
 // only at the places in which something has changed, so the others cost nothing.
 
 // place has the workers and the attempts of one place in a log group. It exists while it has either.

@@ -77,7 +77,8 @@ func (t *Table) Next() msg.Time { return t.timers.Next() }
 
 type timer = timers.Timer[*Table]
 
-// timerSet hides a tree from the importers of package server, whose Server has a Table. See docs/adr/0042.
+// timerSet hides a tree from the importers of package server, whose Server has a Table.
+// See docs/design/code-structure.md#public-types-hide-the-engine.
 type timerSet interface {
 	Arm(due msg.Time, fire func(*Table)) *timer
 	Disarm(t *timer)

@@ -1,5 +1,5 @@
 // Package quiesce holds back the workflows and activities of a server that is about to stop, and waits for those
-// that are running. See docs/adr/0188 and 0205.
+// that are running. See docs/design/shutdown.md#drain and docs/design/shutdown.md#the-three-phases-of-a-stop.
 //
 // Invariants:
 //

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Clock is the clock of a server, from which all stored times come (docs/adr/0209). It shows the wall clock's time,
+// Clock is the clock of a server, from which all stored times come (docs/design/clock.md#one-clock). It shows the wall clock's time,
 // unless that is before its Floor. It is safe for concurrent use. Make it with NewClock.
 type Clock struct {
 	// Each wall clock has its own floor, because a reader of the machine's time may finish after the first Follow.

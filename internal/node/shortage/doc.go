@@ -1,5 +1,5 @@
 // Package shortage finds the limit for the memory of the process, and announces when the process
-// is near it (docs/adr/0059).
+// is near it (docs/design/memory-pressure.md#a-shortage-refuses-new-work).
 //
 // Invariants:
 //

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file makes the sources and sinks that put the topics of KAR and Cloudstate on a broker (docs/adr/0070).
+// This file makes the sources and sinks that put the topics of KAR and Cloudstate on a broker
+// (docs/design/cloudstate.md#topics-of-a-broker).
 
 // The front ends of bridges. The words begin the names of their sources, sinks and outlets.
 const (

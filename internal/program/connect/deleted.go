@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
-// This file keeps the progress of a deleted source (docs/adr/0252). The code, a file or a consumer may declare the
+// This file keeps the progress of a deleted source (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position). The code,
+// a file or a consumer may declare the
 // source again without an operator, and it must not repeat its records then.
 
 // hasProgress reports whether a later source could repeat records of this one.

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
-// This file tells the sources of one installation from those of another copy of the program (docs/adr/0182).
+// This file tells the sources of one installation from those of another copy of the program
+// (docs/design/sources-and-sinks.md#values-owners-and-settings).
 
 // The directory has the id of the installation, so a backup keeps it.
 const (

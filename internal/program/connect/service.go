@@ -18,7 +18,7 @@ import (
 )
 
 // This file gives records to the handlers of services. Each is an invocation, and is open until that has ended.
-// See docs/adr/0150.
+// See docs/design/services.md#a-record-is-open-until-its-invocation-ends.
 
 // The words of SourceRule.LimitKey, beside keyData.
 const (

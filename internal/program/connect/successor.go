@@ -11,7 +11,8 @@ import (
 )
 
 // This file tells a new source of an outbox which rows earlier sources have taken, since only those are repeats. The
-// database cannot know that: a batch that it has handed out may never count. See docs/adr/0192.
+// database cannot know that: a batch that it has handed out may never count.
+// See docs/design/sources-and-sinks.md#an-accepted-item-has-one-fate.
 
 // mapUnread is the map of the directory with the first offset that no deleted source has taken, by the id of a topic.
 const mapUnread = "unread"

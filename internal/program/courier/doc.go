@@ -1,5 +1,5 @@
 // Package courier carries the requests of an application to the kinds that another one serves. It has no storage of
-// its own: all is in entities and runs of the calling application. See docs/adr/0230.
+// its own: all is in entities and runs of the calling application. See docs/design/calls-between-applications.md#the-calling-side.
 //
 //	handler or workflow ──call, message───────────────────────▶ ferry ──▶ the other application
 //	workflow ──child──▶ deputy ──start, cancellation, signals─▶ ferry ──▶ the other application
@@ -23,7 +23,8 @@
 //  7. A journal has a request as the code has made it. Only the step of a child names a deputy.
 //  8. Starts of different ids do not wait for each other. Each carries its place among those of its sender, for a debounce.
 //  9. A request that may be a repeat which the other application cannot recognise is in doubt, and is not sent again.
-//  10. Only the first attempt of a request takes a slot of its node. The engine gives the others a queue (docs/adr/0253).
+//  10. Only the first attempt of a request takes a slot of its node. The engine gives the others a queue
+//      (docs/design/calls-between-applications.md#slots-and-retries).
 //
 // The names, the JSON of the stored types, and the steps of a deputy are stored formats.
 package courier

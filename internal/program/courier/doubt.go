@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// This file keeps the requests that may be repeats, but that the other application cannot recognise (docs/adr/0244).
+// This file keeps the requests that may be repeats, but that the other application cannot recognise
+// (docs/design/calls-between-applications.md#requests-in-doubt).
 // Such a request has an activity that sends nothing, and fails with the cause. So the lists, the overview and the
 // command that ends a request treat it as they treat any request that waits.
 

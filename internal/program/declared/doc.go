@@ -1,5 +1,5 @@
 // Package declared makes the rows of views that an operator declares over JSON: the state of KAR's actors and of
-// Cloudstate's value entities (docs/adr/0077).
+// Cloudstate's value entities (docs/design/cloudstate.md#declared-views).
 //
 // Invariants:
 //

@@ -182,7 +182,7 @@ func (e *endpoint) excuse(due, now msg.Time) {
 	}
 }
 
-// skip takes any failure for a refusal, as topics do (docs/adr/0092).
+// skip takes any failure for a refusal, as topics do (docs/design/sources-and-sinks.md#a-refused-item-stops-only-itself).
 func (t *turn) skip(r *EndpointRequest, e *endpoint) error {
 	if e.Failed != e.Done+1 || e.Failed <= t.root.Trimmed.Number {
 		t.outcome.Err = msg.Errorf(msg.CodeConflict, "endpoint %q has no entry that has failed: there is nothing to skip", e.name)

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
-// This file stores the writes to a stream, which is a feed whose entries are pieces of parts (docs/adr/0162).
+// This file stores the writes to a stream, which is a feed whose entries are pieces of parts (docs/design/feeds.md#streams).
 
 const fieldParts = "p" // part by name
 

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
-// This file ends the parts of a stream with their activities, and its keys with their pieces (docs/adr/0185).
+// This file ends the parts of a stream with their activities, and its keys with their pieces (docs/design/feeds.md#settling-a-part).
 
 // quietMax is the time for which a key without pieces waits for the writers of its open parts. A part stays
 // open if its task has not stored the key. A writer that is still alive fails, and is retried.

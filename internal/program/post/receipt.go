@@ -6,7 +6,8 @@ import (
 	"net/http"
 )
 
-// This file checks that an answer comes from the receiver, and not from a server in front of it (docs/adr/0147).
+// This file checks that an answer comes from the receiver, and not from a server in front of it
+// (docs/design/feeds.md#receipts-of-webhooks).
 
 // HeaderReceipt is the header in which a receiver returns the Webhook-Id. Its name differs, because a proxy may echo headers.
 const HeaderReceipt = "Webhook-Receipt"

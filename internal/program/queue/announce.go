@@ -7,7 +7,7 @@ import (
 )
 
 // This file keeps announcements. In the queue of a service, each stands for an invocation that is still at the limit of
-// its handler. It meets the debounce and the backlog like a ticket, but gets no permit. See docs/adr/0184.
+// its handler. It meets the debounce and the backlog like a ticket, but gets no permit. See docs/design/service-limits.md#two-limits.
 
 func (t *ticket) isAnnouncement() bool { return t.First != "" }
 

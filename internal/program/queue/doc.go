@@ -1,10 +1,10 @@
-// Package queue implements queues as entities of a hidden kind (docs/adr/0063). A queue grants permits
+// Package queue implements queues as entities of a hidden kind (docs/design/queues.md#the-queue-is-an-entity). A queue grants permits
 // for tickets; internal/msg/ticket.go has the protocol.
 //
 // Invariants:
 //
 //  1. No grant exceeds the concurrency or the rate of the queue, or of the ticket's key. For a callee,
-//     the concurrency does not count second permits (docs/adr/0191).
+//     the concurrency does not count second permits (docs/design/service-limits.md#callees).
 //  2. A start counts against a rate from its grant until Per after it began. A start that is not
 //     reported counts until Per after its release.
 //  3. Of the tickets that their keys allow, the highest priority goes first. Within a priority the keys

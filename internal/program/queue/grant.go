@@ -244,7 +244,8 @@ func (t *turn) rank(k *key, limits *Limits) {
 		t.changeLevel(k, level, last)
 	}
 	if level != "" && !k.isBusy(limits) && !limits.isSpent(&k.usage) {
-		// If the key got a new tag each time its own limit had held it, PerKey.Concurrency would cancel the weights (ADR 0063).
+		// If the key got a new tag each time its own limit had held it, PerKey.Concurrency would cancel the weights
+		// (docs/design/queues.md#the-queue-is-an-entity).
 		k.Tag = min(max(k.Tag, last-round), last)
 		ready = level + number(k.Tag) + age
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // This file recalls the permits of invocations that wait for their service, while they keep a callee waiting. A callee
-// has the highest priority, so it gets the permit that comes back. See docs/adr/0191.
+// has the highest priority, so it gets the permit that comes back. See docs/design/service-limits.md#callees.
 
 var levelOfCallees = number(^msg.PriorityCallee)
 

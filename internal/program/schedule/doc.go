@@ -3,7 +3,7 @@
 // Each schedule is an entity of the hidden kind program.ScheduleKind, with a reminder for its next
 // time. A schedule of the code has a turn at every start of a server, which copies its rule and
 // policies into the state. A stored schedule has its input there, too, and no turn at a start. See
-// docs/adr/0064.
+// docs/design/schedules.md#time-zones.
 //
 // Invariants:
 //

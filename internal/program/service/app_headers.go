@@ -11,7 +11,8 @@ import (
 )
 
 // This file passes carried headers through the turns of entities. Package workflow does so for runs. The receiver of a
-// value checks its size, because a check at the sender would change the replay of older journals. See docs/adr/0187.
+// value checks its size, because a check at the sender would change the replay of older journals.
+// See docs/design/workflows.md#carried-headers.
 
 // Carry names headers that follow the work of an app.
 type Carry struct {

@@ -18,7 +18,8 @@ import (
 )
 
 // This file decides which fields of a stored value are lost: the value has them, they are not zero, the type had
-// them when the value was accepted or has renamed them before, and the program neither reads nor drops them (docs/adr/0099).
+// them when the value was accepted or has renamed them before, and the program neither reads nor drops them
+// (docs/design/changing-types.md#the-field-log).
 
 // slot is the type of a msg.Slot in this program.
 type slot struct {
@@ -261,7 +262,7 @@ func (p *Program) stepDrops(k *Kind) func(workflow.Receiver, string) bool {
 }
 
 // This file leaves a field of a protobuf message out of the comparison with a step that is older than the field. A newer
-// client or worker may have sent it to code that ignored it, and later code passes it on (docs/adr/0208).
+// client or worker may have sent it to code that ignored it, and later code passes it on (docs/design/values.md#protobuf-messages).
 
 // inputAsOf is workflow.Definition.InputAsOf.
 func (p *Program) inputAsOf(to workflow.Receiver, input msg.Payload, log *msg.FieldLog, at msg.Time) msg.Payload {

@@ -70,7 +70,8 @@ func (p *Program) refuseRenamed(h *boundHandler, t *msg.Turn) *msg.Outcome {
 }
 
 // refuseLoss returns the refusal of a request with msg.Request.Lossless whose input has a value in a field that this
-// program neither reads nor drops, or nil. A deployment can cure that, so its sender waits (docs/adr/0245).
+// program neither reads nor drops, or nil. A deployment can cure that, so its sender waits
+// (docs/design/calls-between-applications.md#values-that-cannot-be-read).
 //
 // The field log cannot decide, because it has a new field as soon as one node does.
 func (p *Program) refuseLoss(r *msg.Request) *msg.Error {

@@ -101,7 +101,7 @@ func addResults(results map[trialResult]bool, field string, collection []byte, e
 }
 
 // Release 0.4.0 and earlier kept the entries of a map or list that Migrate did not write, and a program may rely on
-// that. So a state of a version that only those releases have served still keeps them (docs/adr/0113).
+// that. So a state of a version that only those releases have served still keeps them (docs/design/changing-types.md#migrations).
 
 // keepUnwritten copies the entries of the maps and lists that Migrate has neither written nor moved.
 func (x *conversion) keepUnwritten(state any) error {

@@ -243,7 +243,8 @@ func (v *validation) checkRemote(r *Remote, places map[string]string) {
 	}
 }
 
-// This file parks a run that cannot read the result of another application (docs/adr/0245). The effect stands there, so
+// This file parks a run that cannot read the result of another application
+// (docs/design/calls-between-applications.md#values-that-cannot-be-read). The effect stands there, so
 // an error would make the run compensate for work that has succeeded.
 
 // CheckResult follows the first decoding of a handler's result, whose error may be nil. It does not return if the result

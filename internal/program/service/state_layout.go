@@ -11,7 +11,7 @@ import (
 )
 
 // The stored entries of a state do not show whether a migration has converted them, or has left them behind.
-// So the field log records a layout for each version of a kind (docs/adr/0113).
+// So the field log records a layout for each version of a kind (docs/design/changing-types.md#migrations).
 
 // holder is the sort of a field in the type of a state. The texts are stored.
 type holder string

@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
-// This file keeps a handler from getting zero in place of a field that was renamed (docs/adr/0113, docs/adr/0168).
+// This file keeps a handler from getting zero in place of a field that was renamed (docs/design/changing-types.md#migrations and
+// docs/design/changing-types.md#renamed-inputs).
 
 // isRenamed reports whether a removed field of a value looks renamed: the value lacks a field that has come in its
 // place. Absent has the fields that its struct lacks. Unless the value is an input, any newer one of them counts.
@@ -193,7 +194,8 @@ func (c *stateCodec) withRenameChecks(sites []entries.Site, log *msg.FieldLog) [
 	return sites
 }
 
-// This file finds the entries of a field whose name has changed only in case (docs/adr/0168). They stay under their
+// This file finds the entries of a field whose name has changed only in case (docs/design/changing-types.md#renamed-inputs). They
+// stay under their
 // stored name, since a large map cannot be written again in one record. The root keeps that spelling too. Thus it
 // tells them from entries that the state has left behind, which must not return when the field becomes empty.
 

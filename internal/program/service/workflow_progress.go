@@ -51,7 +51,8 @@ func (v *validation) checkProgress(k *Kind) {
 	}
 }
 
-// This file computes the attributes that follow from the input of a run (docs/adr/0128).
+// This file computes the attributes that follow from the input of a run
+// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
 
 var errUnreadInput = errors.New("the code cannot read the input")
 

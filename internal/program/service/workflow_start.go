@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
-// This file finds and checks the signals that are declared with StartsRun. See docs/adr/0228.
+// This file finds and checks the signals that are declared with StartsRun. See docs/design/starts-and-signals.md#conditional-policies.
 
 // startingSignals returns the starting signals of a workflow.
 func (k *Kind) startingSignals() (signals []*Handler) {

@@ -149,7 +149,8 @@ func invocationOf(start *msg.Outgoing) (r client.Request) {
 	return r
 }
 
-// This file lets a replay refuse exactly the values that its journal has refused, with the same errors (docs/adr/0213).
+// This file lets a replay refuse exactly the values that its journal has refused, with the same errors
+// (docs/design/values.md#waived-refusals).
 
 // Judged returns the argument with which the run encodes or decodes the value at pointer. Pass the error to Refusal.
 func (r *Run) Judged(pointer any) any {

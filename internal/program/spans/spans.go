@@ -1,5 +1,5 @@
 // Package spans lets the programs of topics, feeds and sources take part in traces without importing
-// OpenTelemetry (docs/adr/0133). Package tracing provides the other side.
+// OpenTelemetry (docs/design/observability.md#deliveries-keep-the-trace-of-their-cause). Package tracing provides the other side.
 //
 // Invariants:
 //

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-// This file delivers events to the handlers of services. Each is an invocation. See docs/adr/0150.
+// This file delivers events to the handlers of services. Each is an invocation.
+// See docs/design/services.md#a-record-is-open-until-its-invocation-ends.
 
 // DirectoryMap is the map in the directory of package connect that has the address of each such subscription.
 // Its names are the topic and the subscription, with a space.

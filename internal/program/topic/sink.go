@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file has the turns of sinks: subscriptions that give batches to a broker (docs/adr/0069).
+// This file has the turns of sinks: subscriptions that give batches to a broker (docs/design/sources-and-sinks.md#sinks).
 
 // The handlers of sinks. Each takes a SinkRequest.
 const (

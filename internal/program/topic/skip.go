@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file makes a dead letter of an event that a broker or a URL does not take, and delivers it again (docs/adr/0092).
+// This file makes a dead letter of an event that a broker or a URL does not take, and delivers it again
+// (docs/design/sources-and-sinks.md#a-refused-item-stops-only-itself).
 
 // readableBytesMax bounds the data that such a letter also has in a form for people.
 const readableBytesMax = 16 << 10

@@ -10,7 +10,7 @@ import (
 )
 
 // This file delivers the cancellation of a run, and keeps track of the strands that have learnt of it. The waits that
-// outlast it are in cancel_wait.go. See docs/adr/0238.
+// outlast it are in cancel_wait.go. See docs/design/ending-runs.md#cancellation.
 //
 // Invariants, for a patient run:
 //
@@ -259,7 +259,8 @@ func (f *Future) withhold() bool {
 	next, _ := slices.BinarySearchFunc(s.queue, s.shown, func(q queued, order uint64) int { return cmp.Compare(q.order, order) })
 	switch {
 	case f.hasRequest():
-		// No replay may depend on an unreceived request (docs/adr/0183). Its caller gets an error, so it is not lost.
+		// No replay may depend on an unreceived request (docs/design/starts-and-signals.md#ending-a-request-that-waits). Its caller gets an
+		// error, so it is not lost.
 		f.takeSignal()
 	case next == len(s.queue):
 		return false

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the waits that a cancellation does not end, because their work is under way. See docs/adr/0238.
+// This file has the waits that a cancellation does not end, because their work is under way. See docs/design/ending-runs.md#cancellation.
 
 // patience is the time for which a wait goes on in a cancelled run. A wait has the least patience of its futures,
 // which is the greatest number.

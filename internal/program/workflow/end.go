@@ -9,7 +9,7 @@ import (
 )
 
 // This file has all that happens after the function of a run has returned, in that order. A pass of a loop and a run
-// with a tail call end like any other. See docs/adr/0169.
+// with a tail call end like any other. See docs/design/ending-runs.md#one-way-to-end.
 //
 // The order is stored format. Each wait lets strands run, and each stopAtCut or use of a context can end the turn, so a
 // replay depends on all of them. Another order needs another number of msg.Rules.

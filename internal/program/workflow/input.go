@@ -16,7 +16,7 @@ import (
 )
 
 // This file records the inputs of steps, and compares them with those of later code. Equal bytes
-// are the usual case, and cost one hash. See docs/adr/0047.
+// are the usual case, and cost one hash. See docs/design/changing-workflows.md#inputs-are-compared-by-value.
 
 // Receiver names the code that gets the input of a step: a handler of a kind, an event, which has
 // no kind, or an activity.
@@ -72,7 +72,7 @@ func (r *run) addStepWith(w *journal.Request, to Receiver, input msg.Payload, ha
 }
 
 // A JSON input that is somewhat larger than msg.StepInputMax is kept whole, too: its outline costs more than all else in
-// its step, and its bytes are in the same record already. See docs/adr/0155.
+// its step, and its bytes are in the same record already. See docs/design/changing-workflows.md#inputs-are-compared-by-value.
 const (
 	wholeInputMax = 4 << 10 // bytes; an order with some dozens of lines
 	wholeStepsMax = 64      // × 3 KiB: a journal grows by 192 KiB at most, so long runs cost what they did
@@ -86,7 +86,8 @@ func (r *run) keepsWhole(input msg.Payload) bool {
 		return true
 	}
 
-	// An outline costs much CPU time, so the first steps of a run keep larger JSON inputs too (docs/adr/0155).
+	// An outline costs much CPU time, so the first steps of a run keep larger JSON inputs too
+	// (docs/design/changing-workflows.md#inputs-are-compared-by-value).
 	return size <= wholeInputMax && r.cursor.Steps() <= wholeStepsMax && r.writer.Facts() && input.ContentType == ""
 }
 

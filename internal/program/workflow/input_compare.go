@@ -92,7 +92,8 @@ func withName(names [][]byte, name []byte) [][]byte {
 	return append(names, name)
 }
 
-// This file lets unchanged code replay in another time zone, or on another processor (docs/adr/0219).
+// This file lets unchanged code replay in another time zone, or on another processor
+// (docs/design/changing-workflows.md#time-zones-and-rounding).
 
 // Typed is the Go type of an input.
 type Typed interface {
@@ -142,7 +143,7 @@ func (c *comparison) hasOnlyDrifted(old, now value.Value) (drifted bool) {
 }
 
 // This file leaves the varying fields of an input out of its comparison with the journal. A step that keeps its input needs
-// nothing for that. A larger one has the hash of the other fields as its ValueHash. See docs/adr/0157.
+// nothing for that. A larger one has the hash of the other fields as its ValueHash. See docs/design/changing-workflows.md#varying-fields.
 
 // keepVarying is keepInput for a large input with varying fields. Its outline has them all the same,
 // because an erasure recognises a child by it.

@@ -4,7 +4,7 @@ import "github.com/holdfast-io/holdfast/internal/msg"
 
 // This file bounds the bytes and steps that a turn writes. A turn that is full ends at the next use of the
 // context, and its entry is unfinished. The next turn continues the same coroutine, at the same time
-// and before any other, so user code cannot tell. See docs/adr/0050.
+// and before any other, so user code cannot tell. See docs/design/engine-failures.md#large-values-and-batches.
 
 // suspend ends the turn in the current coroutine, and returns in the next turn.
 func (r *run) suspend() {

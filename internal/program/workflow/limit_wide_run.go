@@ -13,7 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// This file gives up the turn of a run whose open steps and strands would exhaust the memory (docs/adr/0256).
+// This file gives up the turn of a run whose open steps and strands would exhaust the memory
+// (docs/design/memory-pressure.md#runs-that-are-too-wide).
 //
 // Invariants:
 //

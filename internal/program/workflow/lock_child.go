@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the locks of a child that works under those of its parent. It locks the keys that it borrows, and
-// the engine keeps the borrowers of a key apart. See docs/adr/0121.
+// the engine keeps the borrowers of a key apart. See docs/design/locks.md#children-and-lent-keys.
 //
 // Invariants, for runs with a seed:
 //
@@ -92,7 +92,7 @@ func (r *run) refuseUpdate(key msg.Ref) *msg.Error {
 
 // This file starts the children that work under the locks of a run. They keep each other out: see lock_child.go.
 // The run only lets its earlier requests go first. Its later ones never wait, because a child may need them.
-// See docs/adr/0121.
+// See docs/design/locks.md#children-and-lent-keys.
 //
 // Invariants, for data that has msg.FormatFacts:
 //

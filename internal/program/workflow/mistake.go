@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
-// This file parks a run whose code would silently get a wrong result (docs/adr/0242). The turn is not recorded, so
+// This file parks a run whose code would silently get a wrong result (docs/design/workflows.md#mistakes-that-park-a-run). The turn is
+// not recorded, so
 // corrected code continues from the last entry. A replay passes the mistakes of its journal, whose effects stand.
 
 // mistakes has the facts by which a run notices the mistakes of its code.
@@ -37,7 +38,7 @@ const replayedMax = 16
 // FailOrReport is FailUnlessReplaying for a mistake that the code is likely to repeat. The check of a journal reports it.
 func (x *Context) FailOrReport(err error) { x.live().failOrReport(err) }
 
-// checkPlace parks the run if its last step is new, and would not run where its call says (docs/adr/0262).
+// checkPlace parks the run if its last step is new, and would not run where its call says (docs/design/workers.md#places).
 func (r *run) checkPlace(name string, o *Options) {
 	if o.Misplaced != nil {
 		r.failOrReport(fmt.Errorf("%s: %w", name, o.Misplaced))

@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file parks a run that takes the outcome of an earlier run's or pass's child for that of new work (docs/adr/0242).
+// This file parks a run that takes the outcome of an earlier run's or pass's child for that of new work
+// (docs/design/workflows.md#mistakes-that-park-a-run).
 //
 // The engine marks the outcome of a child that had ended, and that the run's id has started. It cannot tell whether the run
 // itself has done so, without reading the journal or comparing two clocks. So the run remembers its starts.

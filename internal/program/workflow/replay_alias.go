@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
-// This file looks up the names in a journal through the aliases of their handlers (docs/adr/0168).
+// This file looks up the names in a journal through the aliases of their handlers (docs/design/changing-types.md#renamed-inputs).
 
 // signalName returns the name under which the code receives a signal or request of the journal.
 func (r *run) signalName(recorded string) string {
@@ -114,7 +114,8 @@ func (d *Definition) overlookedIn(stored msg.Fields) (names []string) {
 	return names
 }
 
-// This file lets a journal outlast the move of a kind to another application, or back (docs/adr/0230).
+// This file lets a journal outlast the move of a kind to another application, or back
+// (docs/design/calls-between-applications.md#the-calling-side).
 
 // FailUnlessReplaying is Fail for a request that the journal may have from before such a move.
 func (x *Context) FailUnlessReplaying(err error) {

@@ -11,7 +11,7 @@ import (
 )
 
 // This file keeps a run on the function with which it began: no journal is executed by another edition than the one
-// that it records or that an operator has assigned. See docs/adr/0156.
+// that it records or that an operator has assigned. See docs/design/changing-workflows.md#editions.
 
 // editionGuard follows the record of an edition in data that release 0.4.0 may read. Its runtime skips an unknown
 // patch, but parks the run at this step.

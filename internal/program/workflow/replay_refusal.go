@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
-// This file records the values that a run refuses (docs/adr/0213).
+// This file records the values that a run refuses (docs/design/values.md#waived-refusals).
 
 // Refusal describes a value that would lose data.
 type Refusal struct {
@@ -73,7 +73,8 @@ func withAdvice(err *msg.Error, advice string) *msg.Error {
 func (f *Future) Step() msg.StepNumber { return f.step }
 
 // This file records the fields of the types that only the code of a run knows: those of local steps and promises.
-// Such a step has no input, so the content type of its input has room for them. See docs/adr/0134.
+// Such a step has no input, so the content type of its input has room for them.
+// See docs/design/changing-types.md#steps-record-their-own-fields.
 
 const fieldsPrefix = "fields "
 

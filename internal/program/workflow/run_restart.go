@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file follows the instructions of a restart. See docs/adr/0036.
+// This file follows the instructions of a restart. See docs/design/restarts.md#cutting-the-journal.
 
 // follow takes the instructions of a restart. They replace those of an earlier one.
 func (r *run) follow(restart *msg.Restart) {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
-// This file runs local steps: those of Step, and activities with the option Local. See docs/adr/0170.
+// This file runs local steps: those of Step, and activities with the option Local. See docs/design/workflows.md#local-steps.
 //
 // Invariants, of which the first three need msg.RulesUnified:
 //

@@ -86,7 +86,7 @@ func (p *pacing) putsOff(on []*Future) bool {
 
 // isReady calls the test of a wait. If only requests can end the wait, the test does not see the early ones, for the
 // reason of putsOff. They cannot put off the whole wait: an operator can remove an unreceived request from the
-// journal, which must then replay in the same way (docs/adr/0183).
+// journal, which must then replay in the same way (docs/design/starts-and-signals.md#ending-a-request-that-waits).
 func (p *pacing) isReady(on []*Future, ready func() bool, cancelled bool) bool {
 	if p.yields == 0 || p.polls || cancelled || slices.ContainsFunc(on, (*Future).endsWithoutRequest) {
 		return ready()

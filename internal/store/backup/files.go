@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/backup/feed"
 )
 
-// This file copies a manifest with its files to a target (docs/adr/0075).
+// This file copies a manifest with its files to a target (docs/design/backups.md#bases-share-files).
 
 // shelf has the files of a target: those of its newest manifest, and those that fetches have added since.
 // A fetch uses it beside the methods of the target.

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file lets the bases of an archive share files (docs/adr/0075).
+// This file lets the bases of an archive share files (docs/design/backups.md#bases-share-files).
 
 // unlistedBytesMax is the size of the new files after which the catalog lists them, although their base is
 // not complete. A backup that is interrupted copies these again.

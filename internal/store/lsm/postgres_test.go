@@ -50,7 +50,8 @@ type node struct {
 }
 
 // BenchmarkNodeOnPostgreSQL asks what 16 stores in 80 MiB cost with 2 million rows in one database that
-// syncs (docs/adr/0073). CPU time and memory are those of this process, so run it alone, with -v -benchtime=1x.
+// syncs (docs/design/cluster-files.md#files-in-postgresql). CPU time and memory are those of this process, so run it alone, with -v
+// -benchtime=1x.
 func BenchmarkNodeOnPostgreSQL(b *testing.B) {
 	db, err := database.New(b.Context())
 	if err != nil {

@@ -50,7 +50,7 @@ type Stats struct {
 // Shared has the memory and the turns for compactions that the stores of a process share. It is safe for
 // concurrent use.
 type Shared struct {
-	// Functions hide Pebble's types from the linker: docs/adr/0042.
+	// Functions hide Pebble's types from the linker: docs/design/code-structure.md#public-types-hide-the-engine.
 	open  rows.Open
 	stats func() Stats
 	fault func() error

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rows"
 )
 
-// This file lets Pebble keep large values in files of their own, which most compactions leave alone (docs/adr/0204).
+// This file lets Pebble keep large values in files of their own, which most compactions leave alone (docs/design/ended-runs.md#blob-files).
 
 const (
 	// apartBytesMin is the size of the smallest value in such a file. For smaller ones, the second read costs more

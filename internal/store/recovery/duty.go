@@ -11,7 +11,8 @@ import (
 // dutyTable has one row, in the first partition of a log group.
 const dutyTable = 'x'
 
-// Duty is the row about erasures whose data may still be in files (docs/adr/0098). A time of 0 is none.
+// Duty is the row about erasures whose data may still be in files
+// (docs/design/encryption-and-erasure.md#purging-deleted-data-from-the-files). A time of 0 is none.
 type Duty struct {
 	Oldest msg.Time // pending erasure; a purge on request counts as one
 	Newest msg.Time // erasure in this log group

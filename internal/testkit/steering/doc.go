@@ -1,5 +1,5 @@
 // Package steering consists of tests of the methods with which a program controls its schedules and finds its runs, and of
-// the functions that tell its code about its own run. See docs/adr/0229.
+// the functions that tell its code about its own run. See docs/design/schedules.md#programs-steer-their-schedules.
 //
 // Invariants:
 //

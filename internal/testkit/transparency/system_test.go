@@ -239,7 +239,8 @@ func (s *system) check(ended bool, checked *int) error {
 }
 
 // drive checks the system, and lets the explorer choose a transition each time that a timer fires. It delivers a violation.
-// The whole system is one component, because a node of the explorer gets no input while it syncs (docs/adr/0200).
+// The whole system is one component, because a node of the explorer gets no input while it syncs
+// (docs/design/clusters.md#the-bounded-check-of-failure-transparency).
 func (s *system) drive(c *replica.Context, deliver func(error)) {
 	var timer *replica.Timer
 	list := make([]transition, 0, 16)

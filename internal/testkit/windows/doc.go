@@ -1,4 +1,4 @@
-// Package windows checks that a developer can work on Windows (docs/adr/0227). The checks create a project, run the
+// Package windows checks that a developer can work on Windows (docs/design/code-structure.md#windows). The checks create a project, run the
 // tutorial's tests and program, a worker, the bank's drill, and the tests of package platform.
 //
 //	go test -timeout 30m ./internal/testkit/windows      on Windows

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file checks the first law: everything accepted has a fate that can be seen (docs/adr/0089).
+// This file checks the first law: everything accepted has a fate that can be seen
+// (docs/design/simulation.md#two-laws-that-every-world-checks).
 
 // Fate is the way in which accepted work has ended.
 type Fate uint8

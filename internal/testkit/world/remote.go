@@ -60,7 +60,8 @@ func (w *World) onlyWaits(t *msg.Task) bool {
 	})
 }
 
-// isPending reports whether a remote start has no result yet. Its invocation id ends like its identity (docs/adr/0231).
+// isPending reports whether a remote start has no result yet. Its invocation id ends like its identity
+// (docs/design/calls-between-applications.md#the-called-side).
 func (w *World) isPending(run msg.Ref, key string) bool {
 	identity := answers.IdentityOf(&msg.Request{Target: run, Identity: msg.Identity{IdempotencyKey: key}}, msg.HandlerRun)
 	for id := range w.watch.account.pending {

@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/world/fault"
 )
 
-// This file carries out fault.GracefulStop, in the three phases of a server (docs/adr/0205). Other faults go on meanwhile.
+// This file carries out fault.GracefulStop, in the three phases of a server (docs/design/shutdown.md#the-three-phases-of-a-stop).
+// Other faults go on meanwhile.
 
 // The times of a server with the default shutdown timeout of 30 seconds.
 const (

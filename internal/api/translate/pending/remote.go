@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file follows the steps that wait for another application (docs/adr/0230).
+// This file follows the steps that wait for another application (docs/design/calls-between-applications.md#the-calling-side).
 
 // pollerDepthsAsked bounds the search for the lookout of a run. So many levels hold 16 million runs of one workflow.
 const pollerDepthsAsked = 3

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/kar/sidecar"
 )
 
-// This file ties the ends of a pod's containers together (docs/adr/0091).
+// This file ties the ends of a pod's containers together (docs/design/sidecar.md#containers-end-alone).
 
 const (
 	// graceSecondsDefault is Kubernetes' default of terminationGracePeriodSeconds.

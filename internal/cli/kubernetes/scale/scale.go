@@ -1,5 +1,5 @@
 // Package scale scales the Deployments that have the annotation holdfast.io/idle between 0 and 1, by the
-// demand at a Holdfast server (docs/adr/0080).
+// demand at a Holdfast server (docs/design/workers.md#demand-and-scaling-to-zero).
 //
 // Invariants:
 //

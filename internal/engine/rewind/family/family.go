@@ -7,7 +7,7 @@
 //  3. The answer applies only to children that would otherwise be undecided.
 //  4. A verdict names a run by its number. Only the repeat of children that no journal names depends on a clock.
 //
-// See docs/adr/0165.
+// See docs/design/restarts.md#the-plan-for-descendants.
 package family
 
 import (

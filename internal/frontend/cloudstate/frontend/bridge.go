@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// brokers has the part of a Frontend for brokers, sources and sinks (docs/adr/0070).
+// brokers has the part of a Frontend for brokers, sources and sinks (docs/design/cloudstate.md#topics-of-a-broker).
 type brokers struct {
 	bridge  connect.Bridge
 	exports exports

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/remote/backlog"
 )
 
-// This file paces queued commands, and limits the time of all commands (docs/adr/0180).
+// This file paces queued commands, and limits the time of all commands (docs/design/sidecar.md#a-backlog-waits-in-the-sidecar).
 
 // newWindow returns the window of a function. Any answer to a health check shows that the function has time.
 func (p *Proxy) newWindow(f *function) *backlog.Window {

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// This file has a user function only while commands need it: see Config.Idle and docs/adr/0080. Commands
+// This file has a user function only while commands need it: see Config.Idle and docs/design/workers.md#demand-and-scaling-to-zero.
+// Commands
 // run inside the gate, and so does the wait for a start: demand lasts until the user function has come.
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 )
 
-// This file gives a replica of the legacy dialect a new stream (docs/adr/0056).
+// This file gives a replica of the legacy dialect a new stream (docs/design/cloudstate.md#the-legacy-dialect).
 
 // needsRestart reports whether only a new stream gives the user function the stored value. The
 // library for Java drops a first value that comes from another proxy, or later counts it as its own

@@ -5,7 +5,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file lets the proxies of an application share its entities, whichever of them a client calls (docs/adr/0216).
+// This file lets the proxies of an application share its entities, whichever of them a client calls
+// (docs/design/cloudstate.md#replicas-of-a-function-share-entities-through-the-queue).
 
 // spreads reports whether the server chooses the proxy for the command of a client. Only actions and CRDTs
 // have methods that stream, so these commands are unary.

@@ -12,7 +12,8 @@ import (
 )
 
 // This file notices a user function that restarts while its connection stays open, as it does behind
-// a service mesh. Commands then wait as they do for a closed port (docs/adr/0216).
+// a service mesh. Commands then wait as they do for a closed port
+// (docs/design/cloudstate.md#replicas-of-a-function-share-entities-through-the-queue).
 
 // brokenError is errBroken with the status that has ended the stream.
 type brokenError struct{ status *status.Status }

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// This file lets commands finish when the proxy or its user function stops in order (docs/adr/0180).
+// This file lets commands finish when the proxy or its user function stops in order
+// (docs/design/sidecar.md#a-backlog-waits-in-the-sidecar).
 
 const (
 	// finishedEvery is how often a stop looks for commands in progress.

@@ -14,7 +14,8 @@ import (
 )
 
 // This file leaves the queued commands to other proxies while the user function is unhealthy. With Config.Spread the
-// server chooses the replica, so a failed readiness probe alone would keep no command away (docs/adr/0216).
+// server chooses the replica, so a failed readiness probe alone would keep no command away
+// (docs/design/cloudstate.md#replicas-of-a-function-share-entities-through-the-queue).
 
 const (
 	// reviewEvery is the mean pause between two health checks. The pauses are random, so that two unhealthy

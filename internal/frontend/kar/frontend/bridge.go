@@ -28,7 +28,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file serves the requests for topics that are Kafka's (docs/adr/0070). It asks the broker, because turns cannot.
+// This file serves the requests for topics that are Kafka's (docs/design/cloudstate.md#topics-of-a-broker). It asks the broker,
+// because turns cannot.
 
 const (
 	brokerWait = 20 * time.Second // for a request; KAR's SDKs wait longer

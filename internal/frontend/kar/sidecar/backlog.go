@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file paces the invocations for which no caller waits: tells, reminders and events (docs/adr/0180). All at once, they
+// This file paces the invocations for which no caller waits: tells, reminders and events
+// (docs/design/sidecar.md#a-backlog-waits-in-the-sidecar). All at once, they
 // would block an event loop for so long that its web server drops requests, and its liveness fails.
 
 func (s *Sidecar) newWindow() *backlog.Window {

@@ -14,7 +14,7 @@ import (
 )
 
 // This file serves an application that ends, stays away and returns without its sidecar: see Config.Detached and
-// docs/adr/0091.
+// docs/design/sidecar.md#containers-end-alone.
 
 const (
 	// absenceMax is the time for which an attempt waits for the application: as long as for a silent sidecar.

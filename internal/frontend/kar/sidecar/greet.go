@@ -11,7 +11,7 @@ import (
 )
 
 // This file finds out whether an application is behind its port, because a forwarded port is open before its application is.
-// The application needs no route for that beyond those of KAR's protocol (docs/adr/0131).
+// The application needs no route for that beyond those of KAR's protocol (docs/design/sidecar.md#an-unanswered-callback-still-runs).
 
 const (
 	// forwardTime is ample for a forwarder on this machine to close a connection that it cannot pass on.

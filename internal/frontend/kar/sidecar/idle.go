@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file lets the application be stopped on purpose: while it is idle, and for good (docs/adr/0080).
+// This file lets the application be stopped on purpose: while it is idle, and for good (docs/design/workers.md#demand-and-scaling-to-zero).
 
 const (
 	// listenPauseMin and listenPausePart give the pause between two checks whether a new application listens: a

@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file finds the instances that an application has lost, and those that it should not have (docs/adr/0091).
+// This file finds the instances that an application has lost, and those that it should not have
+// (docs/design/sidecar.md#containers-end-alone).
 // KAR's protocol has no statuses for either, so it reads the texts of the SDKs for JavaScript, Python and Java.
 
 // staleInstance is an instance whose actor may have run elsewhere since its activation, or whose activation has thrown an exception.
@@ -52,7 +53,7 @@ func (s *Sidecar) discard(t remote.Target) (gone bool) {
 	}
 
 	// An SDK keeps an instance if a change in its deactivation is refused. Probes then restart the application.
-	// Without them the actor would be stuck, so fence drops those changes instead (ADR 0091).
+	// Without them the actor would be stuck, so fence drops those changes instead (docs/design/sidecar.md#containers-end-alone).
 	i.muted.Store(!s.config.Probes)
 	defer i.muted.Store(false)
 	c := s.callBack(callback{method: http.MethodDelete, path: actorPath(t), obsolete: isGone, instance: new(t)})

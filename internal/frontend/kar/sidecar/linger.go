@@ -9,7 +9,7 @@ import (
 )
 
 // This file keeps the session of a sidecar that stops until its callbacks have ended. The server retries their attempts as
-// soon as the session ends, and the application may outlive it (docs/adr/0131).
+// soon as the session ends, and the application may outlive it (docs/design/sidecar.md#an-unanswered-callback-still-runs).
 
 const (
 	// StopTimeDefault is the default of Config.StopTime.

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// This file has the kubelet restart an application, and fences the application until then (docs/adr/0091).
+// This file has the kubelet restart an application, and fences the application until then (docs/design/sidecar.md#containers-end-alone).
 
 // The paths for the probes of the application's container. The kubelet asks for the first one after each
 // start of that container until it passes, and then only for the second.

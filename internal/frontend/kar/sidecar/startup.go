@@ -12,7 +12,7 @@ import (
 )
 
 // This file lets activations wait for an application whose web server has opened its port before deploying it, as
-// Open Liberty does (docs/adr/0217).
+// Open Liberty does (docs/design/sidecar.md#an-activation-waits-until-its-application-is-deployed).
 
 var errNotDeployed = errors.New("an activation gets an HTML page with 404: " +
 	"the application is still starting, has failed to deploy, or lacks the routes under " + implPath)

@@ -15,7 +15,7 @@ import (
 )
 
 // This file handles a callback that was sent and not answered. Its code may still run, and its requests for state name no
-// sender. So its attempt stays in progress until the application has ended (docs/adr/0131).
+// sender. So its attempt stays in progress until the application has ended (docs/design/sidecar.md#an-unanswered-callback-still-runs).
 
 const (
 	// exitGrace is the time in which the end of the application shows after a connection to it broke.
@@ -158,7 +158,7 @@ func (u *unanswered) await() *remote.Completion {
 	}
 
 	// The method may still be running. A retry in the same process would run beside it, and its late writes could replace
-	// acknowledged ones. So the attempt lasts until the application has ended (ADR 0131).
+	// acknowledged ones. So the attempt lasts until the application has ended (docs/design/sidecar.md#an-unanswered-callback-still-runs).
 	s.unanswered.Add(1)
 	defer s.unanswered.Add(-1)
 	if !u.bystander {

@@ -1,5 +1,5 @@
 // Package backlog passes stored work to an application no faster than it works it off, and keeps the wait behind other
-// work from counting against a command (docs/adr/0180).
+// work from counting against a command (docs/design/sidecar.md#a-backlog-waits-in-the-sidecar).
 //
 // Invariants:
 //

@@ -12,7 +12,7 @@ import (
 )
 
 // This file finds the invocation that ends its process, as a node does for its own
-// process (docs/adr/0020). Every process has a gate.
+// process (docs/design/crashing-inputs.md#the-search-for-the-culprit). Every process has a gate.
 
 // clearance is the progress of an attempt at the gate of its process.
 type clearance struct {

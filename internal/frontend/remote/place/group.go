@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/remote"
 )
 
-// This file follows the log groups of a node (docs/adr/0026). A single server has one log group,
+// This file follows the log groups of a node (docs/design/kar.md#processes-report-to-each-new-owner). A single server has one log group,
 // which never moves.
 
 // Group is a log group while this server owns it.

@@ -7,7 +7,7 @@ import (
 )
 
 // A single server places actors without waiting for reports, so a process may come back with an instance whose
-// actor has run elsewhere. The process discards that instance, and keeps its others (docs/adr/0091).
+// actor has run elsewhere. The process discards that instance, and keeps its others (docs/design/sidecar.md#containers-end-alone).
 
 // historyMax bounds the actors that a single server remembers, to about a megabyte. Processes report long before
 // that many were placed, and after it all their instances count as stale.

@@ -8,7 +8,7 @@ import (
 )
 
 // This file answers the requests that need the table of a log group's owner. A process that only calls
-// may not reach that owner, so its node relays them (docs/adr/0199).
+// may not reach that owner, so its node relays them (docs/design/kar.md#one-node-is-enough-for-a-process-that-only-calls).
 
 // relaysFor reports whether a Hello begins a session in which this node stands for the whole cluster. A
 // connection through another address gives way to one that the session has, or each would keep replacing the other.

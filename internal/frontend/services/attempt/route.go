@@ -15,7 +15,8 @@ import (
 const lifePeriod = 10 * time.Second
 
 // route has the HTTP/2 connections to one deployment. When one of them goes silent, the route is retired: it gets no new
-// requests, and closes with its last stream. Its streams run on, because their process may only be busy (docs/adr/0132).
+// requests, and closes with its last stream. Its streams run on, because their process may only be busy
+// (docs/design/services.md#silent-connections).
 type route struct {
 	transport *http.Transport
 	current   context.Context // ends with the retirement

@@ -267,7 +267,8 @@ func (f *Fold) offer(p msg.Payload) error {
 		return nil
 	}
 
-	// This check is the only fence against an earlier attempt, because a new owner waits for no lease (ADR 0106).
+	// This check is the only fence against an earlier attempt, because a new owner waits for no lease
+	// (docs/design/services.md#an-invocation-is-a-run-of-a-workflow).
 	follows := b.Task == msg.TaskName{Run: f.run, Step: f.task} && b.Number == f.batches && (b.First || b.Token == f.token)
 	if !follows {
 		return nil

@@ -12,7 +12,7 @@ import (
 
 // This file keeps delayed runs in the order of their times. Each has its own timer, so they enter in any order. The
 // object books each when it starts it, and gives only the first booked run a place. A turn places at most one: the
-// end of that run causes the next turn. See docs/adr/0145.
+// end of that run causes the next turn. See docs/design/services.md#delayed-invocations.
 
 // DelayedMax bounds the bookings of one key, which take about 15 MiB then. Further runs get their places as they enter.
 const DelayedMax = 100_000

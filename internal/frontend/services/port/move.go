@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/invoke"
 )
 
-// This file resumes invocations, also on another deployment. See docs/adr/0153.
+// This file resumes invocations, also on another deployment. See docs/design/services.md#moving-to-another-deployment.
 
 // The words in place of the id of a deployment.
 const (
@@ -91,7 +91,8 @@ func (c Config) moveOf(ctx context.Context, id invoke.ID, deployment string, run
 		return nil, err
 	}
 
-	// A run keeps the protocol with which it began, because the SDKs' random numbers depend on it (ADR 0153).
+	// A run keeps the protocol with which it began, because the SDKs' random numbers depend on it
+	// (docs/design/services.md#moving-to-another-deployment).
 	// The placement names the protocol only after a move. Until then it is that of the present deployment.
 	if present, _ := table.Find(from.Deployment, from.Service, ""); from.Deployment != "" && present != nil {
 		from.Protocol = cmp.Or(from.Protocol, present.Protocol)

@@ -1,4 +1,4 @@
-// Package fitness decides which nodes of a cluster can do the work of an owner (docs/adr/0176).
+// Package fitness decides which nodes of a cluster can do the work of an owner (docs/design/clusters.md#nodes-that-are-cut-off).
 //
 // An owner needs its database, the other owners and its bucket. Each node stores a report about them with its beats,
 // and all nodes derive their verdicts from the same reports.

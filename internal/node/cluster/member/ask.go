@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file decides for how long a node waits for an owner to yield a log group (docs/adr/0215).
+// This file decides for how long a node waits for an owner to yield a log group (docs/design/cluster-placement.md#departing-nodes).
 
 const (
 	// YieldWait bounds the wait. An owner uses up to 2.6 s by design, and a busy one needs more. If the receiver

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/wire"
 )
 
-// This file lets log groups follow their load (docs/adr/0108). The first node of the directory makes a
+// This file lets log groups follow their load (docs/design/cluster-placement.md#placement-follows-the-load). The first node of the
+// directory makes a
 // placement, all nodes pass it on, and each takes the log groups that the placement gives it.
 
 const (

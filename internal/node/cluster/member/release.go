@@ -8,7 +8,7 @@ import (
 )
 
 // This file hands log groups over through the database, because no node can ask an owner that is cut off to yield
-// them (docs/adr/0176).
+// them (docs/design/clusters.md#nodes-that-are-cut-off).
 
 // releases reports whether a node gives up its log groups by itself. One that stores no report cannot.
 func (m *Member) releases(d *host.Directory, id host.NodeID) bool {

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/cluster/plan"
 )
 
-// This file chooses the log groups that a node takes over from living owners (docs/adr/0215).
+// This file chooses the log groups that a node takes over from living owners (docs/design/cluster-placement.md#departing-nodes).
 
 // TakesMax bounds the log groups that a node takes over at one time. Their loads share its connections, and each
 // stands still until it is loaded. Eight let one node receive 32 with long activities in about ten seconds.

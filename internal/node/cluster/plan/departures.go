@@ -8,7 +8,7 @@ import (
 )
 
 // Departures returns a move for each group of the nodes that give all of theirs away, with the pinned groups first.
-// These moves may be made at the same time (docs/adr/0215).
+// These moves may be made at the same time (docs/design/cluster-placement.md#departing-nodes).
 func Departures(d *host.Directory) (moves []Move) {
 	staying, leaving := shares(withPinsFollowed(d))
 	if len(staying) == 0 {

@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file places log groups by their CPU (docs/adr/0108). A usage is a part of a node's processors.
+// This file places log groups by their CPU (docs/design/cluster-placement.md#placement-follows-the-load). A usage is a part of a
+// node's processors.
 
 const (
 	// busyMin is the usage below which a node needs no relief.

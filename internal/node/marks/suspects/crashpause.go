@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file pauses a search until the supervisor has forgotten its crashes (docs/adr/0225).
+// This file pauses a search until the supervisor has forgotten its crashes (docs/design/crashing-inputs.md#the-pause-under-kubernetes).
 
 // crashesPerPause is the number of crashes in a row between two pauses. The kubelet delays four restarts by 70 s
 // together, and the fifth alone by 80 s.

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file names the handlers that schedules, sources and subscriptions start. See docs/adr/0149.
+// This file names the handlers that schedules, sources and subscriptions start. See docs/design/services.md#a-handler-is-a-target.
 
 // AddressPrefix begins the text of each Address.
 const AddressPrefix = "service/"

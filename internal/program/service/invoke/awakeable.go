@@ -11,7 +11,7 @@ import (
 )
 
 // This file tells the awakeables of invocations apart that have had the same id, one after the other. An SDK makes
-// the id of an awakeable from the id in the frame Start and the number of a signal. See docs/adr/0146.
+// the id of an awakeable from the id in the frame Start and the number of a signal. See docs/design/services.md#retention-and-awakeables.
 
 // Nonce follows the ID in the frame Start. It is empty if the run has no seed, or its id is never used again.
 type Nonce string

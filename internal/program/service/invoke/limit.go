@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file defines the tenant of an invocation, and the registry's handlers for limits. See docs/adr/0151.
+// This file defines the tenant of an invocation, and the registry's handlers for limits.
+// See docs/design/service-limits.md#limits-are-queues.
 
 // The handlers of the registry for limits.
 const (

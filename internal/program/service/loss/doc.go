@@ -11,7 +11,7 @@
 //  4. For a type without methods, interfaces, hidden fields or nested pointers, Judge only
 //     searches the text for one escape. It allocates nothing.
 //
-// These changes are conventions, not losses (docs/adr/0048):
+// These changes are conventions, not losses (docs/design/values.md#a-value-comes-back-or-is-refused):
 //
 //   - Fields tagged `json:"-"` or `holdfast:"volatile"`, locks, functions, channels, contexts
 //     and the caches of protobuf messages come back zero.

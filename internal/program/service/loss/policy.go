@@ -17,7 +17,7 @@ import (
 //
 // A journal records that a workflow has refused a value, but not the error, whose text the workflow may have passed to a
 // step. So the literal check, with which journals are written, must keep its verdicts and its texts for ever. A value that it
-// refuses gets a second look, which may waive the refusal or add advice (docs/adr/0213).
+// refuses gets a second look, which may waive the refusal or add advice (docs/design/values.md#waived-refusals).
 
 // Policy says which losses of a value are refused.
 type Policy struct {

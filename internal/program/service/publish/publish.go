@@ -1,4 +1,4 @@
-// Package publish defines the message with which Go code adds an event to a topic (docs/adr/0069). Package
+// Package publish defines the message with which Go code adds an event to a topic (docs/design/sources-and-sinks.md#sinks). Package
 // topic receives it. The SDK cannot import that package, which needs a module for charsets.
 //
 // Invariants:

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
-// This file passes protobuf messages to a codec that only some programs link (docs/adr/0208).
+// This file passes protobuf messages to a codec that only some programs link (docs/design/values.md#protobuf-messages).
 
 // MessageCodec writes and reads protobuf's JSON. Its values are pointers to generated structs, and its types are those structs.
 type MessageCodec interface {

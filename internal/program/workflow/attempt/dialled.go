@@ -12,7 +12,7 @@ import (
 )
 
 // This file follows the requests that an attempt makes with a client of its own, such as that of holdfast.Dial. Its errors
-// need not be answers. See docs/adr/0232.
+// need not be answers. See docs/design/requests.md#an-attempt-follows-its-own-clients.
 
 // openChangesMax bounds the changes without an answer that an attempt remembers, to 2 KiB. After more, it stays in doubt.
 const openChangesMax = 256

@@ -17,7 +17,7 @@ import (
 // This file numbers the requests of an attempt, for their idempotency keys. Each scope has a count, so the order of
 // requests to different targets does not matter. A heartbeat saves the counts with its detail, and code that reads the
 // detail continues with them. Such code may still repeat requests, so a heartbeat also saves the first ones: see
-// Keys.match and docs/adr/0123.
+// Keys.match and docs/design/ids.md#repeats-after-a-heartbeat-detail.
 
 // Scope has the kind, key, handler and promise of a request.
 type Scope [4]string

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps the last lines that an attempt logs, for its error. See docs/adr/0190.
+// This file keeps the last lines that an attempt logs, for its error. See docs/design/activities.md#an-error-keeps-its-last-log-lines.
 
 // lineBytesMax keeps one large value from displacing all other lines.
 const lineBytesMax = msg.ErrorLogBytesMax / 4

@@ -6,7 +6,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file remembers the refusals of requests with automatic keys. See docs/adr/0240.
+// This file remembers the refusals of requests with automatic keys.
+// See docs/design/requests.md#automatic-keys-for-the-requests-of-an-activity.
 
 // refusedMax bounds the refusals that an attempt remembers. Code that is refused more often has passed over most of them.
 const refusedMax = 256

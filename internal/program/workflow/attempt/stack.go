@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file describes the stack of a panic, for errors and for logs (docs/adr/0219).
+// This file describes the stack of a panic, for errors and for logs (docs/design/changing-workflows.md#time-zones-and-rounding).
 
 const (
 	framesMax = 128 // that are searched for user code; a library that decodes or renders recurses deeply

@@ -11,7 +11,7 @@ import (
 // This file records the values that a run with a seed draws: ids, random numbers and keys. A segment is the part of an
 // entry between two steps that are no patches. Code that is executed again gets the values of its segment in their
 // order. It may leave out all of them, or draw in a segment that has none. After any other change a call could get
-// the value of another one, so the run is parked. See docs/adr/0118.
+// the value of another one, so the run is parked. See docs/design/ids.md#secrets-seeds-and-nonces.
 
 // drawing is the part of a run that concerns its draws. Runs without draws, signals and promises have none.
 type drawing struct {

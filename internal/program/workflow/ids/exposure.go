@@ -8,11 +8,11 @@ import (
 
 // This file keeps an id of NewID from the code of a local step until a crash can no longer change it. The id depends
 // on all signals and promises that the run has received, and a turn that a crash repeats may get more of them.
-// Other steps need no such care, because they follow the record of their turn. See docs/adr/0144.
+// Other steps need no such care, because they follow the record of their turn. See docs/design/locks.md#revoking-a-stopped-child.
 //
 // A request is kept from local steps in the same way, until a crash or a restart can no longer undo its receipt.
 // Otherwise its caller could get msg.CodeUnhandled after an effect. The record notes the receipt itself, because
-// new code may execute the same inputs without it. See docs/adr/0160.
+// new code may execute the same inputs without it. See docs/design/starts-and-signals.md#requests-to-a-run.
 
 // exposure is the state of the ids that a repeated turn could draw differently, and of the requests that it could leave.
 type exposure struct {

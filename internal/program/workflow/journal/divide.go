@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file measures a turn, and divides it into two entries. See docs/adr/0050.
+// This file measures a turn, and divides it into two entries. See docs/design/engine-failures.md#large-values-and-batches.
 
 // turnStepsMax bounds the steps of a turn. Its partition applies them in one record, and serves no
 // other key meanwhile. Bytes alone would allow 30,000 timers. A turn with a call or an activity has no

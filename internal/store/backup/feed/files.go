@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/host"
 )
 
-// This file sends manifests and their files (docs/adr/0075).
+// This file sends manifests and their files (docs/design/backups.md#bases-share-files).
 
 const (
 	// holdIdleMax is the time after which a hold ends if its target reads nothing. It is enough to

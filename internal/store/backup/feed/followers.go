@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lets a server that stops wait for the backups that are copying from it (docs/adr/0139).
+// This file lets a server that stops wait for the backups that are copying from it
+// (docs/design/engine-failures.md#limits-that-spare-accepted-work).
 
 const (
 	// silenceMax is the time without a request after which a target counts as gone. A follower asks ten times a
