@@ -67,11 +67,18 @@ func TestCopySurvivesACutOrACrashAtEachStep(t *testing.T) {
 	for _, behind := range []bool{false, true} {
 		for _, crash := range []bool{false, true} {
 			t.Run(fmt.Sprintf("behind=%t,crash=%t", behind, crash), func(t *testing.T) {
-				for step, reached := fulltest.Count(4, 1), true; reached; step++ {
+				try := func(step int) (reached bool) {
 					simulate(t, func(r *rig) { reached = r.disturbCopy(step, behind, crash) })
-					if !fulltest.Long() {
-						break
+					return reached
+				}
+
+				// Each copy has the first steps. The number of the later ones varies.
+				for _, step := range fulltest.Sample(t, 1, []int{1, 2, 3, 4}) {
+					if !try(step) {
+						t.Fatalf("the copy has no step %d", step)
 					}
+				}
+				for step := 5; fulltest.Long() && try(step); step++ {
 				}
 			})
 		}

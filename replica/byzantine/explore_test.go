@@ -102,7 +102,7 @@ func exploreReplacement(plant func(*Log), faults replica.Faults) (result explore
 
 func TestReplacementIsSafeInAllSchedules(t *testing.T) {
 	fulltest.Slow(t, "explores all schedules")
-	result, joins, err := exploreReplacement(func(*Log) {}, replica.Faults{Crashes: fulltest.Count(0, 1)})
+	result, joins, err := exploreReplacement(func(*Log) {}, replica.Faults{Crashes: 1})
 	if err != nil || !result.Complete() || !joins {
 		t.Fatalf("got %v, and the newcomer joins: %t\n%v", err, joins, result)
 	}

@@ -35,7 +35,7 @@ func (c *cluster) disturb(after func()) {
 			after()
 			c.restore(m)
 		},
-	}[:fulltest.Count(3, 4)] {
+	} {
 		change()
 		c.waitShares()
 		after()
