@@ -14,7 +14,7 @@ import (
 func TestWorkerAndServerEndAndReturnInEveryOrder(t *testing.T) {
 	fulltest.Slow(t, "waits for leases")
 	t.Parallel()
-	for _, o := range livetest.Outages(true, "server", "worker") {
+	for _, o := range livetest.Outages("server", "worker") {
 		t.Log(o)
 		p, config := newPress(t), Config{DataDir: t.TempDir(), Partitions: 2, WorkerLease: 3 * time.Second}
 		s := p.serve(config)

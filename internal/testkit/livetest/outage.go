@@ -11,11 +11,10 @@ import (
 type Outage struct{ Ends, Returns []string }
 
 // Outages returns each order in which some of the processes can end, with each order in which they can return.
-// Unless all is set, they return only in the order of their ends.
-func Outages(all bool, processes ...string) (table []Outage) {
+func Outages(processes ...string) (table []Outage) {
 	for _, ends := range orders(processes) {
 		for _, returns := range orders(ends) {
-			if all && len(returns) == len(ends) || slices.Equal(returns, ends) {
+			if len(returns) == len(ends) {
 				table = append(table, Outage{ends, returns})
 			}
 		}
@@ -28,7 +27,7 @@ func Outages(all bool, processes ...string) (table []Outage) {
 func SampleOutages(t testing.TB, processes ...string) []Outage {
 	t.Helper()
 	var alone, partial, total []Outage
-	for _, o := range Outages(true, processes...) {
+	for _, o := range Outages(processes...) {
 		switch len(o.Ends) {
 		case 1:
 			alone = append(alone, o)
