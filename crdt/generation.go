@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// A removal from an ORMap makes a replica lose its own changes of that key, although a concurrent
-// update may bring them back. So the replica then continues under a new name, a generation. The
-// name tells its replica and its age, and so a value can retire the old ones (docs/design/replica-components.md#deltas-of-a-crdt-map).
+// A removal from an ORMap makes a replica lose its own changes of that key, although a concurrent update may bring them back.
+// So the replica then continues under a new name, a generation. The name tells its replica and its age, and so a value can
+// retire the old ones (docs/design/replica-components.md#deltas-of-a-crdt-map).
 
 const (
 	// generationMark follows the name of the replica. It is stored, and no usual name contains it.

@@ -5,8 +5,8 @@ import (
 )
 
 // This file lets the pool and the writers follow the session of the beat to another user or server
-// (docs/design/cluster-database.md#upgrades-and-moves-of-the-database).
-// Only the beat connects again after any error. The others would keep the sessions of a dropped role or a read-only server.
+// (docs/design/cluster-database.md#upgrades-and-moves-of-the-database). Only the beat connects again after any error. The
+// others would keep the sessions of a dropped role or a read-only server.
 
 // differsFrom reports whether two sessions are known to have different users or servers.
 func (o origin) differsFrom(other origin) bool {

@@ -15,10 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/connect"
 )
 
-// This file has the looks: each reads the targets of an action, in words and as preconditions.
+// This file has the previews: each reads the targets of an action, in words and as preconditions.
 
 const (
-	// rowsPerPreview is the length of a page in which a look searches for its targets, and pagesPerPreview bounds those pages.
+	// rowsPerPreview is the length of a page in which a preview searches for its targets, and pagesPerPreview bounds those pages.
 	rowsPerPreview  = 1000
 	pagesPerPreview = 100
 )
@@ -31,7 +31,7 @@ func nothingToDo(reasons ...string) error {
 	return refuse(http.StatusConflict, "there is nothing to do: %s", strings.Join(reasons, "; "))
 }
 
-// orAll returns a look that also serves an action on all that match. With nil, single rows need none.
+// orAll returns a preview that also serves an action on all that match. With nil, single rows need none.
 func orAll(single preview) preview {
 	return func(v *visit, form url.Values, p *plan) (*shown, error) {
 		switch {
@@ -265,7 +265,7 @@ func previewRecords(v *visit, form url.Values, _ *plan) (*shown, error) {
 		return new(shown), nil
 	}
 
-	// Beyond the pages that a look reads, the action takes only the letters that it has counted.
+	// Beyond the pages that a preview reads, the action takes only the letters that it has counted.
 	count, last, more := 0, "", true
 	for n := 0; more && n < pagesPerPreview; n++ {
 		var page connect.Letters

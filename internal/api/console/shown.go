@@ -10,26 +10,26 @@ import (
 )
 
 // This file keeps an action to the targets that its question has shown
-// (docs/design/console.md#an-action-names-what-its-question-showed). The question reads their
-// identities, its form carries them, and the confirmation passes them to the server, which refuses any other target.
+// (docs/design/console.md#an-action-names-what-its-question-showed). The question reads their identities, its form carries
+// them, and the confirmation passes them to the server, which refuses any other target.
 
 // confirmedSuffix follows the name of an action in the form of its question. A node of release 0.10.0 expects it.
 const confirmedSuffix = ".shown"
 
-// action is a row of the table of actions. It has either a look or a reason.
+// action is a row of the table of actions. It has either a preview or a reason.
 type action struct {
 	plan    planner
 	preview preview
-	reason  string // why a question needs no look
+	reason  string // why a question needs no preview
 }
 
-// look reads the targets of a plan for its question. It may drop targets from the form, and reorder them.
+// preview reads the targets of a plan for its question. It may drop targets from the form, and reorder them.
 type preview func(v *visit, form url.Values, p *plan) (*shown, error)
 
 // guarded returns an action whose targets may change while its question is open.
 func guarded(l preview, p planner) action { return action{plan: p, preview: l} }
 
-// unguarded returns an action that needs no look, for a reason.
+// unguarded returns an action that needs no preview, for a reason.
 func unguarded(reason string, p planner) action { return action{plan: p, reason: reason} }
 
 // shown has what a question shows of its targets. It travels in the form, because another node may get the confirmation.
@@ -57,7 +57,7 @@ func oneTarget(line, parameter, value string) *shown {
 	return &shown{Lines: []string{line}, Preconditions: []url.Values{{parameter: {value}}}}
 }
 
-// shownIn returns the shown of a form, which is empty before the look.
+// shownIn returns the shown of a form, which is empty before the preview.
 func shownIn(form url.Values) (*shown, error) {
 	s := new(shown)
 	if form.Has("shown") && json.Unmarshal([]byte(form.Get("shown")), s) != nil {
@@ -87,7 +87,7 @@ func plannersOf(table map[string]action) map[string]planner {
 	return planners
 }
 
-// addShown looks at the targets, and adds the result to the form.
+// addShown previews the targets, and adds the result to the form.
 func (a action) addShown(v *visit, form url.Values) error {
 	form.Del("shown")
 	if a.preview == nil {
@@ -95,7 +95,7 @@ func (a action) addShown(v *visit, form url.Values) error {
 	}
 	p, err := a.plan(v, form)
 	if err == nil {
-		err = p.checkForm(form) // a look must not run with a filter that it ignores
+		err = p.checkForm(form) // a preview must not run with a filter that it ignores
 	}
 	if err != nil {
 		return err

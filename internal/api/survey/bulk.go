@@ -58,7 +58,7 @@ func (r *Reader) selectRows(ctx context.Context, q Targets) ([]msg.Row, *answer.
 	return sum.Rows, result, nil
 }
 
-// eachRow selects all rows of a survey but unnamed deputies, then calls a function for each, and returns the sum of the results.
+// eachRow selects all rows of a survey but unnamed remote children, then calls a function for each, and returns the sum of the results.
 func (r *Reader) eachRow(ctx context.Context, q Targets, do func(*msg.Row) (answer.Bulk, *msg.Error)) (*answer.Bulk, *msg.Error) {
 	rows, result, err := r.selectRows(ctx, q)
 	if err != nil {

@@ -32,7 +32,7 @@ func (r *Reader) applicationOf(kind string) string {
 	return ""
 }
 
-// isRemoteOutbox reports whether a kind is that of ferries and lookouts.
+// isRemoteOutbox reports whether a kind is that of remote outboxes and remote pollers.
 func (r *Reader) isRemoteOutbox(kind string) bool {
 	return r.remoteOf(kind) != nil && !r.isWorkflow(kind)
 }
@@ -48,8 +48,9 @@ func (r *Reader) remotes() (all []*msg.Remote) {
 	return all
 }
 
-// ownTallies returns the tallies that count as the application's own. An ended deputy only repeats the outcome that its
-// parent has got. Of ferries, those that are parked and the dead letters remain, and remoteTroubles has their retries.
+// ownTallies returns the tallies that count as the application's own. An ended remote child only repeats the outcome
+// that its parent has got. Of remote outboxes, those that are parked and the dead letters remain, and remoteTroubles has
+// their retries.
 func (r *Reader) ownTallies(all []msg.Tally) []msg.Tally {
 	if len(r.remotes()) == 0 {
 		return all
@@ -62,9 +63,9 @@ func (r *Reader) ownTallies(all []msg.Tally) []msg.Tally {
 	})
 }
 
-// withoutRemoteChildren returns the rows of an action without the deputies, unless it names their kind or a cause, which
-// belongs to one kind. Their parents pass the action on. A terminated deputy could no longer cancel its run, and none
-// can be restarted. An erasure does not come here, because it must find each copy of a value.
+// withoutRemoteChildren returns the rows of an action without the remote children, unless it names their kind or a cause,
+// which belongs to one kind. Their parents pass the action on. A terminated remote child could no longer cancel the remote
+// run, and none can be restarted. An erasure does not come here, because it must find each copy of a value.
 func (r *Reader) withoutRemoteChildren(q msg.Survey, rows []msg.Row) []msg.Row {
 	if q.Subject != msg.SubjectRuns || q.Kind != "" || q.Cause != 0 {
 		return rows
@@ -156,7 +157,7 @@ func (r *Reader) unwrapItem(item *answer.Item, from *msg.Item) {
 		item.Name = request.Subject
 		item.Input = r.short(request.Input)
 		item.Sender = refText(request.Sender)
-	} else if r.isRemoteOutbox(item.Kind) { // The question of a lookout has only the keys of starts.
+	} else if r.isRemoteOutbox(item.Kind) { // The question of a remote poller has only the keys of starts.
 		item.Input = ""
 	}
 }
@@ -176,7 +177,7 @@ func (r *Reader) OldestRequests(ctx context.Context) ([]OldestRequest, *msg.Erro
 	return r.census.remoteOutboxes.result(ctx, r, (*Reader).findOldestRequests)
 }
 
-// findOldestRequests examines all ferries. An outage may have left millions, so it keeps only one slice at a time.
+// findOldestRequests examines all remote outboxes. An outage may have left millions, so it keeps only one slice at a time.
 func (r *Reader) findOldestRequests(ctx context.Context) (all []OldestRequest, examined int, _ *msg.Error) {
 	for _, to := range r.remotes() {
 		oldest := OldestRequest{Application: to.Name}

@@ -69,7 +69,7 @@ func (e *Eraser) noteParent(child, parent msg.Ref) {
 	}
 }
 
-// wasRefused reports whether the id of a deputy's run was taken at each of its starts.
+// wasRefused reports whether the id of a remote run was taken each time that its remote child tried to start it.
 func (e *Eraser) wasRefused(x *erased) bool {
 	return x.refused || (x.start != nil && !e.reached[x.Ref])
 }
@@ -98,7 +98,7 @@ func (e *Eraser) collectFamilies(named, stopped []*erased) {
 		}
 	}
 
-	// Deputies come first, so that no local child displaces the name of a remote run.
+	// Remote children come first, so that no local child displaces the name of a remote run.
 	kinds := e.Door.Describe().Kinds
 	rank := func(x *erased) int {
 		if k := kindNamed(kinds, x.Ref.Kind); k != nil && k.IsRemoteChild() {

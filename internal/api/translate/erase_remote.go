@@ -32,9 +32,9 @@ func (e *Eraser) applications() (list []*msg.Remote) {
 	return list
 }
 
-// leaveRemote names the runs for which erased deputies have stood, the stored requests of some instances, and the runs
-// whose children are unknown. It follows leaveSent, because a request moves from an inbox to a ferry, and from there to
-// the dead letters.
+// leaveRemote names the runs for which erased remote children have stood, the stored requests of some instances, and the
+// runs whose children are unknown. It follows leaveSent, because a request moves from an inbox to a remote outbox, and from
+// there to the dead letters.
 func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	// An instance whose erasure has failed after its stop counts too. It may have been removed, and then no attribute selects it again.
 	list = slices.DeleteFunc(slices.Clone(list), func(x *erased) bool { return *x.err != nil && !e.stopped[x.Ref] && !x.isRecalled })
@@ -76,7 +76,7 @@ func (e *Eraser) leaveRemote(ctx context.Context, list []*erased) {
 	e.Left = append(e.Left, s.left...)
 }
 
-// leaveRun names the run for which a deputy has stood. The id may be another customer's, and an erasure cannot be
+// leaveRun names the run for which a remote child has stood. The id may be another customer's, and an erasure cannot be
 // undone, so the remedy claims no more than is known.
 func (s *remoteSearch) leaveRun(remoteChild *erased, in *msg.Remote) {
 	if s.e.wasRefused(remoteChild) && remoteChild.relation != msg.RelationStarted { // An earlier round of Tail may have started it.
@@ -121,7 +121,7 @@ func (s *remoteSearch) leave(l answer.Left) {
 	}
 }
 
-// leaveRequests names the ferries that have requests of some senders.
+// leaveRequests names the remote outboxes that have requests of some senders.
 func (s *remoteSearch) leaveRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
 	const remedy = "a request from the erased %s to %s waits for application %s, and may still be delivered: erase it there afterwards, " +
 		"or end it with holdfast waiting end, which reaches the requests of this key one by one, and discard its dead letter if it gets one"
@@ -152,7 +152,7 @@ func (s *remoteSearch) leaveRequests(ctx context.Context, to *msg.Remote, sender
 	return nil
 }
 
-// leaveFailedRequests names the dead letters of some senders' requests. A ferry has made them, so leaveSent misses them.
+// leaveFailedRequests names the dead letters of some senders' requests. A remote outbox has made them, so leaveSent misses them.
 func (s *remoteSearch) leaveFailedRequests(ctx context.Context, to *msg.Remote, senders map[msg.Ref]bool) *msg.Error {
 	q := msg.Survey{Subject: msg.SubjectDeadLetters, Depth: msg.DepthAll, Kind: to.RemoteOutboxKind()}
 	return eachSlice(ctx, s.e.Door, q, func(f *msg.Findings) *msg.Error {

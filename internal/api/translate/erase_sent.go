@@ -16,9 +16,8 @@ import (
 // sendersMax bounds the senders that a search names, to 80 KB in each request. With more, it asks for those of all.
 const sendersMax = 4096
 
-// sentSearch names the instances that hold messages of erased runs
-// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute). It searches all partitions in the
-// order in which a message passes their parts, so one that moves meanwhile is found at its next place.
+// sentSearch names the instances that hold messages of erased runs (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
+// It searches all partitions in the order in which a message passes their parts, so one that moves meanwhile is found at its next place.
 type sentSearch struct {
 	e     *Eraser
 	runs  map[msg.Starter]msg.Ref
@@ -97,7 +96,7 @@ func (s *sentSearch) leave(found []msg.Sent, leftType, remedyFormat string) {
 		if run, isErased := s.runs[sent.Sender]; isErased {
 			kind := strings.TrimPrefix(sent.Target.Kind, `\`)
 			remedy := fmt.Sprintf(remedyFormat, run)
-			if k := kindNamed(s.e.Door.Describe().Kinds, kind); k != nil && k.Remote != nil { // A ferry cannot be erased.
+			if k := kindNamed(s.e.Door.Describe().Kinds, kind); k != nil && k.Remote != nil { // A remote outbox cannot be erased.
 				remedy = strings.TrimSuffix(remedy, orEraseKey)
 			}
 			s.e.leave(answer.Left{Type: leftType, Kind: kind, Key: sent.Target.Key, Remedy: remedy})

@@ -23,9 +23,9 @@ const (
 	sparedMax = 100
 )
 
-// Eraser sends the steps of one erasure (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure). It keeps no progress: a run
-// is removed after its children and its
-// answers, so a repeat finds all that is left, also by an attribute. The targets in a partition share its searches.
+// Eraser sends the steps of one erasure (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure). It keeps no progress:
+// a run is removed after its children and its answers, so a repeat finds all that is left, also by an attribute. The targets
+// in a partition share its searches.
 type Eraser struct {
 	Door     Door
 	Request  msg.Request     // has an Identity only if its Target is the only one

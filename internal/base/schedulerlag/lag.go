@@ -22,7 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/retry"
 )
 
-// Max bounds the prediction, and so the additional pause if a strained node does die.
+// Max bounds the prediction, and so the additional pause if a node with scheduler lag does die.
 const Max = 30 * time.Second
 
 const (

@@ -10,8 +10,8 @@ import (
 )
 
 // This file names the inlets: the topics in which the records of a broker wait for a consumer
-// (docs/design/cloudstate.md#topics-of-a-broker). Each
-// consumer has its own inlet and source, so each begins at the broker's oldest record.
+// (docs/design/cloudstate.md#topics-of-a-broker). Each consumer has its own inlet and source, so each begins at the
+// broker's oldest record.
 
 // inletPrefix begins the name of an inlet. The broker, a hash of the subscription's name, and the topic follow it.
 const inletPrefix = "cloudstate-in/"

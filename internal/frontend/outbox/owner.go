@@ -6,9 +6,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// This file gives a topic to one source of one installation (docs/design/sources-and-sinks.md#values-owners-and-settings). The schema
-// is the user's, and release 0.5.0
-// compares the column source with a name. So the installation has a row of its own, whose name no topic can have.
+// This file gives a topic to one source of one installation (docs/design/sources-and-sinks.md#values-owners-and-settings). The
+// schema is the user's, and release 0.5.0 compares the column source with a name. So the installation has a row of its own,
+// whose name no topic can have.
 
 // owner is SOURCE@INSTALLATION, or only the source if its installation has no id.
 const owner = `concat_ws('@', source, (SELECT source FROM holdfast_outbox_topics WHERE topic = $1 || '/installation'))`

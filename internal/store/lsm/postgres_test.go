@@ -49,9 +49,9 @@ type node struct {
 	stores [nodeStores]rows.Store
 }
 
-// BenchmarkNodeOnPostgreSQL asks what 16 stores in 80 MiB cost with 2 million rows in one database that
-// syncs (docs/design/cluster-files.md#files-in-postgresql). CPU time and memory are those of this process, so run it alone, with -v
-// -benchtime=1x.
+// BenchmarkNodeOnPostgreSQL asks what 16 stores in 80 MiB cost with 2 million rows in one database that syncs
+// (docs/design/cluster-files.md#files-in-postgresql). CPU time and memory are those of this process, so run it alone,
+// with -v -benchtime=1x.
 func BenchmarkNodeOnPostgreSQL(b *testing.B) {
 	db, err := database.New(b.Context())
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Enter is the door that each log group passes between acquiring its log and its first record. Behind it, the group has
-// rows and at least msg.FormatServedMin. After an error, the group must not be served.
+// Enter does the format conversion of each log group, between acquiring its log and its first record. Afterwards, the
+// group has rows and at least msg.FormatServedMin. After an error, the group must not be served.
 //
 // Enter calls load between the conversion and the raise. Load recovers the partitions and checks the program, so that
 // a program which does not fit the data leaves its format alone.

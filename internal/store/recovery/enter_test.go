@@ -14,8 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/flat"
 )
 
-// Goal: a log group leaves the door with rows and its format, or with an error and its data unchanged. The tests of
-// package server convert the data of releases.
+// Goal: the format conversion leaves a log group with rows and its format, or with an error and its data unchanged. The
+// tests of package server convert the data of releases.
 
 // atConversion returns the conversion of a new, acquired host.
 func atConversion(t *testing.T, store *memory.Store) Conversion {

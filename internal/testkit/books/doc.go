@@ -1,6 +1,5 @@
 // Package books counts, from outside a server, the fates of the items that its triggers accept
-// (docs/design/sources-and-sinks.md#an-accepted-item-has-one-fate). It has
-// only tests, which need the tag integration.
+// (docs/design/sources-and-sinks.md#an-accepted-item-has-one-fate). It has only tests, which need the tag integration.
 //
 // Invariants:
 //

@@ -20,7 +20,7 @@ import (
 // Goal: only the code of an application makes requests with its login at another one. Method: each way into a server
 // names the kinds of Remote, and the other application counts its requests. The same way works for a kind of the program.
 
-// wellFormed is a request that a ferry would deliver.
+// wellFormed is a request that a remote outbox would deliver.
 const wellFormed = `{"sender":"clerk/a","kind":"purse","key":"a","handler":"debit","input":5,"idempotency_key":"k"}`
 
 const closed = "^403 .*only from the code of this application"

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/server"
 )
 
-// Goal: RenewIfFailed repeats no charge of a remote child whose refund has failed, regardless of the error's message.
+// Goal: RenewIfFailed repeats no charge of a remote run whose refund has failed, regardless of the error's message.
 // Method: a client starts the parent twice, and the callee counts its charges.
 
 var (

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 )
 
-// Goal: an old child parks its parent also if it has outlasted its deputy, or the parent's earlier run.
+// Goal: an old child parks its parent also if it has outlasted the remote child that stood for it, or the parent's earlier run.
 
 const (
 	pastRemoteChild = 8 * 24 * time.Hour

@@ -21,7 +21,7 @@ const (
 	waitingOrders = 12000
 	// delaySamples is the number of results whose delay is measured.
 	delaySamples = 100
-	// idleTime covers two questions of each lookout, which the callee holds for 25 seconds.
+	// idleTime covers two questions of each remote poller, which the callee holds for 25 seconds.
 	idleTime = time.Minute
 
 	metricRecords = "holdfast_log_records_total"
@@ -165,7 +165,7 @@ func (m meter) reportOutage() {
 	m.reportStop(shipping, "callee")
 	defer m.fleet.start(shipping)
 
-	// By then each lookout has failed several times.
+	// By then each remote poller has failed several times.
 	time.Sleep(20 * time.Second)
 	var troubles []json.RawMessage
 	m.must(json.Unmarshal([]byte(m.troubles(orders)), &troubles))

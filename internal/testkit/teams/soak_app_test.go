@@ -135,8 +135,8 @@ func loadWhenCleared(ctx bookContext) (int, error) {
 	return enter(ctx, "loaded")
 }
 
-// retainRemoteChildren shortens the seven days for which a caller keeps its copies of remote children. No setting does that,
-// so it takes the place of the tracer, which may wrap the program. Ferries and lookouts must still go by themselves.
+// retainRemoteChildren shortens the seven days for which a caller keeps its remote children. No setting does that, so it takes
+// the place of the tracer, which may wrap the program. Remote outboxes and remote pollers must still go by themselves.
 func retainRemoteChildren(retention time.Duration) server.Option {
 	wrap := func(p program.Program) program.Program {
 		d := p.Describe()

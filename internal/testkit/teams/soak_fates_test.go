@@ -120,7 +120,7 @@ var fates = []fate{{
 
 func fateOf(number int) fate { return fates[number%len(fates)] }
 
-// transitTime lets each kill find lookouts that wait.
+// transitTime lets each kill find remote pollers that wait.
 const transitTime = 2 * time.Second
 
 func scanLater(scan string) func(flow, int) (string, error) {

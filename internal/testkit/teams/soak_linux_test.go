@@ -205,7 +205,7 @@ func (s *soak) strike() {
 		s.stops++
 	}
 
-	// A sample may miss the short life of a ferry. An outage shows that the count can see one.
+	// A sample may miss the short life of a remote outbox. An outage shows that the count can see one.
 	if app == shipping {
 		livetest.Eventually(s.t, "orders has a ferry", func() bool {
 			remoteOutboxes, _ := s.countCouriers(orders)

@@ -104,7 +104,7 @@ func (v verdict) ofSignal(m *msg.Message) Fate {
 	return v.ofHandled(m)
 }
 
-// isToRemoteOutbox reports whether a message passes a request on from a deputy to its ferry.
+// isToRemoteOutbox reports whether a message passes a request on from a remote child to its remote outbox.
 func isToRemoteOutbox(passed, m *msg.Message) bool {
 	return m.Handler == msg.HandlerRequest && passed.Handler == m.Handler && bytes.Equal(passed.Payload.Body, m.Payload.Body)
 }
@@ -115,7 +115,7 @@ func (v verdict) ofCancellation(m *msg.Message) Fate {
 		return TookEffect
 	case r == nil:
 		return vanished
-	case strings.HasPrefix(m.Sender.Kind, msg.RemotePrefix), // a ferry releases only a parent that still waits for its deputy
+	case strings.HasPrefix(m.Sender.Kind, msg.RemotePrefix), // a remote outbox releases only a parent that still waits for its child
 		r.Status.Ended(), r.HandedOver(), len(m.Payload.Body) > 0, // the payload names the caller of another run
 		v.seen.replaced[m.Target], v.isWorkflow(m.Sender) && r.Starter != msg.StarterOf(m.Sender): // the sender has only joined the run
 		return NothingToStop

@@ -45,7 +45,7 @@ func (w *World) crossing() string {
 	return slices.Min(found)
 }
 
-// onlyWaits reports whether the task of a lookout waits for starts that are all pending.
+// onlyWaits reports whether the task of a remote poller waits for starts that are all pending.
 func (w *World) onlyWaits(t *msg.Task) bool {
 	var round struct {
 		crossing.Question

@@ -12,9 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/queue"
 )
 
-// This file checks the second law: every wait can end (docs/design/simulation.md#two-laws-that-every-world-checks). It models the
-// waits from the account and the
-// tickets, and uses nothing of the engine's search for deadlocks.
+// This file checks the second law: every wait can end (docs/design/simulation.md#two-laws-that-every-world-checks). It models
+// the waits from the account and the tickets, and uses nothing of the engine's search for deadlocks.
 
 // party is a run or a message that may wait for other parties. A wait for a time, a signal, an activity or an operator
 // can always end, and so has no needs.

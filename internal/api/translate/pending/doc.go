@@ -3,7 +3,7 @@
 //
 // The journal of the run has the steps. Their states are elsewhere: activities and
 // timers in the run itself, a call or child in its target, a lock request at the key,
-// and a request to another application in its ferry, deputy or lookout.
+// and a request to another application in its remote outbox, remote child or remote poller.
 // Of sends a request to each of these for one page of steps.
 //
 // Invariants:

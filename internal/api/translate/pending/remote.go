@@ -11,7 +11,7 @@ import (
 
 // This file follows the steps that wait for another application (docs/design/calls-between-applications.md#the-calling-side).
 
-// pollerDepthsAsked bounds the search for the lookout of a run. So many levels hold 16 million runs of one workflow.
+// pollerDepthsAsked bounds the search for the remote poller of a run. So many levels hold 16 million runs of one workflow.
 const pollerDepthsAsked = 3
 
 // Remotes has the other applications of a program. The zero value has none.
@@ -57,7 +57,7 @@ func (r Remotes) Crossing(run msg.Ref, s *msg.Step) (Crossing, bool) {
 		return Crossing{}, false
 	}
 
-	// A deputy calls its ferry for the start, and sends it the cancellation.
+	// A remote child calls its remote outbox for the start, and sends it the cancellation.
 	if k := r.own[run.Kind]; k != nil && k.IsRemoteChild() {
 		c := crossingOfChild(k, run.Key)
 		if s.Kind == msg.StepSend {
@@ -113,7 +113,7 @@ func (q *query) addCrossing(shown *client.PendingStep, s *step, c *Crossing) {
 	}
 	shown.Target = &client.Ref{Kind: c.Target.Kind, Key: c.Target.Key}
 	shown.State, shown.Reason = answer.StateRemote, c.To.Name
-	if x.Err == nil { // The attempts of a lookout that works mean nothing for the step.
+	if x.Err == nil { // The attempts of a remote poller that works mean nothing for the step.
 		shown.Attempt = 0
 	}
 }
@@ -149,7 +149,7 @@ func (q *query) obstacleOf(s *step, c *Crossing) (at msg.Ref, state msg.Pending)
 		look(c.To.RemoteOutboxOfRun(c.Target))
 	}
 
-	// A full lookout has passed the run on, and may have vanished since. All lookouts of a workflow fail alike.
+	// A full remote poller has passed the run on, and may have vanished since. All pollers of a workflow fail alike.
 	for depth := 0; c.awaitsEnd && !isHeldUp() && depth < pollerDepthsAsked; depth++ {
 		if look(c.To.RemotePollerOf(c.Target, depth)) {
 			break
@@ -158,7 +158,7 @@ func (q *query) obstacleOf(s *step, c *Crossing) (at msg.Ref, state msg.Pending)
 	return at, state
 }
 
-// sharedStatesAt is statesAt for a ferry or lookout, which has one state for all steps. It asks each only once.
+// sharedStatesAt is statesAt for a remote outbox or remote poller, which has one state for all steps. It asks each only once.
 func (q *query) sharedStatesAt(at msg.Ref, number msg.StepNumber) []msg.Pending {
 	states, asked := q.shared[at]
 	if asked {

@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file finds the event logs that have sinks (docs/design/cloudstate.md#topics-of-a-broker) or sources. It names their exports in
-// the commits that pass, and
-// then lists their entities for the older events. Each node does both, so none misses the commits that it has passed.
+// This file finds the event logs that have sinks (docs/design/cloudstate.md#topics-of-a-broker) or sources. It names their
+// exports in the commits that pass, and then lists their entities for the older events. Each node does both, so none misses
+// the commits that it has passed.
 
 const (
 	watchPause = time.Second // between two reads of the directory, and while a topic or a source is busy

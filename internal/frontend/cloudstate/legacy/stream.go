@@ -1,5 +1,5 @@
-// Package legacy makes the stream of a CRDT entity in the legacy dialect look like one of protocol
-// 0.2 (docs/design/cloudstate.md#the-legacy-dialect).
+// Package legacy makes the stream of a CRDT entity in the legacy dialect look like one of protocol 0.2
+// (docs/design/cloudstate.md#the-legacy-dialect).
 //
 // Invariants:
 //

@@ -11,8 +11,7 @@ import (
 )
 
 // This file has a user function only while commands need it: see Config.Idle and docs/design/workers.md#demand-and-scaling-to-zero.
-// Commands
-// run inside the gate, and so does the wait for a start: demand lasts until the user function has come.
+// Commands run inside the gate, and so does the wait for a start: demand lasts until the user function has come.
 
 const (
 	// The pause between two attempts to connect is a share of the wait so far, so it adds at most 4 % to a

@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/frontend/cloudstate/wire"
 )
 
-// This file notices a user function that restarts while its connection stays open, as it does behind
-// a service mesh. Commands then wait as they do for a closed port
-// (docs/design/cloudstate.md#replicas-of-a-function-share-entities-through-the-queue).
+// This file notices a user function that restarts while its connection stays open, as it does behind a service mesh. Commands
+// then wait as they do for a closed port (docs/design/cloudstate.md#replicas-of-a-function-share-entities-through-the-queue).
 
 // brokenError is errBroken with the status that has ended the stream.
 type brokenError struct{ status *status.Status }

@@ -10,8 +10,8 @@ import (
 )
 
 // This file paces the invocations for which no caller waits: tells, reminders and events
-// (docs/design/sidecar.md#a-backlog-waits-in-the-sidecar). All at once, they
-// would block an event loop for so long that its web server drops requests, and its liveness fails.
+// (docs/design/sidecar.md#a-backlog-waits-in-the-sidecar). All at once, they would block an event loop for so long that its
+// web server drops requests, and its liveness fails.
 
 func (s *Sidecar) newWindow() *backlog.Window {
 	if s.config.NoOverloadControl {

@@ -19,8 +19,8 @@ import (
 )
 
 // This file finds the instances that an application has lost, and those that it should not have
-// (docs/design/sidecar.md#containers-end-alone).
-// KAR's protocol has no statuses for either, so it reads the texts of the SDKs for JavaScript, Python and Java.
+// (docs/design/sidecar.md#containers-end-alone). KAR's protocol has no statuses for either, so it reads the texts of the SDKs
+// for JavaScript, Python and Java.
 
 // staleInstance is an instance whose actor may have run elsewhere since its activation, or whose activation has thrown an exception.
 type staleInstance struct {

@@ -11,8 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/marks/suspects"
 )
 
-// This file finds the invocation that ends its process, as a node does for its own
-// process (docs/design/crashing-inputs.md#the-search-for-the-culprit). Every process has a gate.
+// This file finds the invocation that ends its process, as a node does for its own process
+// (docs/design/crashing-inputs.md#the-search-for-the-culprit). Every process has a gate.
 
 // clearance is the progress of an attempt at the gate of its process.
 type clearance struct {

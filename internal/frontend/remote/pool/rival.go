@@ -11,8 +11,8 @@ import (
 )
 
 // This file keeps two user functions of Cloudstate from sharing entities by mistake
-// (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position). Age decides
-// between their proxies, because the order of their connections differs from node to node, and after a restart.
+// (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position). Age decides between their proxies, because the order
+// of their connections differs from node to node, and after a restart.
 
 // rival is a connected process that has entities of a Hello, and none of its services for them.
 type rival struct {

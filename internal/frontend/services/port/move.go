@@ -92,8 +92,8 @@ func (c Config) moveOf(ctx context.Context, id invoke.ID, deployment string, run
 	}
 
 	// A run keeps the protocol with which it began, because the SDKs' random numbers depend on it
-	// (docs/design/services.md#moving-to-another-deployment).
-	// The placement names the protocol only after a move. Until then it is that of the present deployment.
+	// (docs/design/services.md#moving-to-another-deployment). The placement names the protocol only after a move. Until then it
+	// is that of the present deployment.
 	if present, _ := table.Find(from.Deployment, from.Service, ""); from.Deployment != "" && present != nil {
 		from.Protocol = cmp.Or(from.Protocol, present.Protocol)
 	}

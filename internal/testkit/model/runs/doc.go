@@ -63,7 +63,7 @@
 //
 // The root of mistakes has three rounds, which are passes, tails or runs. With retried, the first one fails once, and with
 // far, the children are in a second application. With apart, rounds begin that long after each other, and so may outlast the
-// earlier run or the deputy. The arguments fixed, keeps, keyed and dropped are mistakes:
+// earlier run or the remote child. The arguments fixed, keeps, keyed and dropped are mistakes:
 //
 //	Statements  order (a child; fixed: its ID; attach, twice, announced: by Send, that long before);
 //	            sum (a loop of Select; keeps: its winner); post (a sent activity; keyed);
