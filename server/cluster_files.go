@@ -19,6 +19,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node"
 )
 
+// This file has the bucket with the files of a cluster: its configuration, the requests of operators, its metrics, and
+// the change to another bucket.
+
 // Files puts the files of a cluster into a bucket. The database keeps the logs and the lists of files. The zero value
 // keeps the files there, too. See docs/guide/how-to/bucket.md.
 type Files struct {

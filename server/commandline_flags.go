@@ -13,6 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/base/textfile"
 )
 
+// This file has the flags that an application adds to the commands, the help that lists all flags, and the flag --cluster-file.
+
 // Flags returns the option that adds the flags of a set to the commands serve and work of [Main], and to
 // their help. The set may be [flag.CommandLine]; do not parse it yourself.
 //

@@ -18,7 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
-// This file reads the URLs of brokers. No error quotes a part of one that may have a password by mistake.
+// This file reads the URLs of brokers, and gives frontends the brokers that have their topics. No error quotes a part of a URL that
+// may have a password by mistake.
 
 // brokerParameters are the parameters of such a URL.
 var brokerParameters = []string{"tls", "ca-file", "cert-file", "key-file", "sasl", "password-file", "fence"}
@@ -158,7 +159,7 @@ func passwordIn(file string) func() (string, error) {
 	}
 }
 
-// This file gives frontends the brokers that have their topics.
+// The brokers of frontends.
 
 // checkFrontends returns an error for each frontend whose broker cannot serve it.
 func (c *connections) checkFrontends(list []Frontend) (err error) {

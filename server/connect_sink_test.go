@@ -235,7 +235,6 @@ func TestSinksWriteTheBindingsOfTheirBrokers(t *testing.T) {
 	}
 }
 
-// backUp copies the data of the server. A follower ends when it has caught up.
 // newBackup returns a backup of the server to a directory.
 func (r *runningServer) newBackup(dir string, follow bool) *backup.Backup {
 	return backup.New(backup.Config{To: backup.Location{Name: dir}, Follow: follow, Server: func(ctx context.Context, method, path string) (io.ReadCloser, error) {
@@ -252,6 +251,7 @@ func (r *runningServer) newBackup(dir string, follow bool) *backup.Backup {
 	}})
 }
 
+// backUp copies the data of the server. A follower ends when it has caught up.
 func (r *sinkRig) backUp(follow bool) string {
 	dir := r.t.TempDir()
 	b := r.newBackup(dir, follow)

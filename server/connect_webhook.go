@@ -18,6 +18,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service"
 )
 
+// This file sets up the receiver of webhooks, and warns when the server has refused to post to an endpoint at a private address.
+
 // openHooks checks the webhooks of the flags and of the file, and those of the app that they do not replace.
 func (c *connections) openHooks(flags []string, file map[string]string, declared []*service.Webhook) error {
 	c.hooks = map[string]webhook.Hook{}

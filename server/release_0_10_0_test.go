@@ -293,7 +293,7 @@ func (s cruising) chalkSlate(ctx *holdfast.WorkflowContext) (string, error) {
 	return "sent", nil
 }
 
-// callThrice has three requests with generated keys in one ferry, and returns the codes of their errors.
+// callThrice has three requests with generated keys in one remote outbox, and returns the codes of their errors.
 func (s cruising) callThrice(ctx *holdfast.WorkflowContext) (string, error) {
 	var calls []*holdfast.Future[int]
 	for _, text := range []string{"first", "second", "third"} {

@@ -50,7 +50,7 @@ func withRecovery(t *testing.T, h *embedded.Host, c Config, work func(recovery.C
 	return errors.Join(err, stores.Close(), h.Close())
 }
 
-// convertHost lets a host pass the door.
+// convertHost takes a host through format conversion.
 func convertHost(t *testing.T, h *embedded.Host, c Config) error {
 	return withRecovery(t, h, c, func(conversion recovery.Conversion) error {
 		return recovery.Enter(t.Context(), conversion, func() error { return nil })

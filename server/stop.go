@@ -12,7 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/pools/live"
 )
 
-// This file has the order in which a server stops (docs/design/shutdown.md#the-three-phases-of-a-stop).
+// This file has the order in which a server stops (docs/design/shutdown.md#the-three-phases-of-a-stop). It also decides which
+// forwarded calls will be answered, and logs why a stop takes long.
 //
 // Invariants:
 //
@@ -141,7 +142,7 @@ func (s *Server) finishInitialisers(ctx context.Context, n running) {
 	node.AwaitNone(ctx, n.Failed(), func() int { return len(n.Work().Attempts(hold.IsUnrepeatable)) })
 }
 
-// This file tells the forwarded calls that will be answered from those that may wait for hours. It asks their owners
+// Forwarded calls. The next two functions tell those that will be answered from those that may wait for hours. They ask the owners
 // for the details of the entities.
 
 // isAnsweredElsewhere reports whether another server works on a call that this one has forwarded. A wait for a run

@@ -15,9 +15,8 @@ import (
 // Patience is the time that running attempts get while another server waits to take over.
 const Patience = 2 * time.Second
 
-// Work is the work of the log groups that a node runs at one moment. It is an interface, so that the types of package
-// server do not lead to the engine (docs/design/code-structure.md#public-types-hide-the-engine). The methods of groupWork have the
-// contracts.
+// Work is the work of the log groups that a node runs at one moment. It is an interface, so that the types of package server do not
+// lead to the engine (docs/design/code-structure.md#public-types-hide-the-engine). The methods of groupWork have the contracts.
 type Work interface {
 	Attempts(chosen func(*msg.TaskRun) bool) []*msg.TaskRun
 	IsEmpty() bool

@@ -37,7 +37,7 @@ func (n *ClusterNode) HoldAllAttempts(exchanged bool) (held int) {
 	return held
 }
 
-// NewTaker returns a function that takes log groups through the door, as one node does.
+// NewTaker returns a function that takes log groups through format conversion, as one node does.
 func NewTaker() func(context.Context, Config, func(context.Context) error) error {
 	shared := newConversions()
 	return func(ctx context.Context, c Config, yield func(context.Context) error) error {

@@ -15,7 +15,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// entry is a log group that has passed the door.
+// This file takes a log group through format conversion (recovery.Enter) before it serves. The log groups of a node take turns at
+// converting.
+
+// entry is a log group that has passed format conversion.
 type entry struct {
 	epoch      msg.Epoch
 	last       host.Frame
@@ -28,7 +31,7 @@ func (e *entry) isNew() bool {
 	return !slices.ContainsFunc(e.partitions, func(r partition.Recovered) bool { return r.Engine.Index() > 0 })
 }
 
-// enter acquires the log, passes the door, and recovers the partitions. See open for yield. The caller closes g.store.
+// enter acquires the log, converts old data, and recovers the partitions. See open for yield. The caller closes g.store.
 func (g *group) enter(ctx context.Context, yield func(context.Context) error) (*entry, error) {
 	c := &g.config
 	turn := &conversionTurn{of: g.conversions}
@@ -75,8 +78,8 @@ func (g *group) checkProgram(e *entry) (err error) {
 	return err
 }
 
-// prepareTake returns when a group that has an owner can pass the door at once. The owner serves the group meanwhile,
-// and keeps one that this node could not convert.
+// prepareTake returns when a group that has an owner can pass format conversion at once. The owner serves the group meanwhile, and
+// keeps one that this node could not convert.
 func (g *group) prepareTake(ctx context.Context, turn *conversionTurn) error {
 	c := &g.config
 	if hasRows, err := recovery.HasRows(c.Host); hasRows || err != nil {

@@ -19,8 +19,8 @@ const (
 	raisePauseMax   = 3 * time.Second
 )
 
-// raiser raises the data of a log group from the format of the door to msg.FormatNewest. No turn waits for it: until
-// then, the partitions write what the last release reads. It has nothing to do while these two formats are the same.
+// raiser raises the data of a log group from msg.FormatServedMin to msg.FormatNewest. No turn waits for it: until then, the
+// partitions write what the last release reads. It has nothing to do while these two formats are the same.
 type raiser struct {
 	config *Config
 	isNew  bool        // the data had no records, so a raise is no news

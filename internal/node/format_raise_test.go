@@ -17,8 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/share"
 )
 
-// Goal: a log group serves only behind the door, and a turn gets only the rules that the format allows. Method: a host
-// has a member that knows a chosen format, and each turn notes its rules.
+// Goal: a log group serves only after format conversion, and a turn gets only the rules that the format allows. Method: a host has
+// a member that knows a chosen format, and each turn notes its rules.
 
 // mixed is a host with another member.
 type mixed struct {

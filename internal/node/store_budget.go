@@ -11,6 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file bounds the memory for rows, and tells the partitions when memory is short.
+
 // Budget bounds the memory for the rows of all log groups of a process. It is safe for concurrent use.
 //
 // Invariants:

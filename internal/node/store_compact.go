@@ -41,9 +41,8 @@ type compaction struct {
 	waiter msg.Waiter
 }
 
-// compactor frees the room of deleted state when too few writes follow to do so (docs/design/rows.md#reclaiming-disk-space), and runs
-// purges.
-// It answers no request after its group has stopped: the relay repeats them, or the ingress fails them.
+// compactor frees the room of deleted state when too few writes follow to do so (docs/design/rows.md#reclaiming-disk-space), and
+// runs purges. It answers no request after its group has stopped: the relay repeats them, or the ingress fails them.
 type compactor struct {
 	group    *group
 	store    compactable

@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
-// A purge is a compaction after which no file has deleted data
-// (docs/design/encryption-and-erasure.md#purging-deleted-data-from-the-files). It rewrites the rows, and then lets
-// the host remove the old files. The second part may have to wait for a replica or a backup, and is repeated alone.
+// This file runs purges, and remembers the erasures that still need one. A purge is a compaction after which no file has deleted
+// data (docs/design/encryption-and-erasure.md#purging-deleted-data-from-the-files). It rewrites the rows, and then lets the host
+// remove the old files. The second part may have to wait for a replica or a backup, and is repeated alone.
 
 const (
 	// deliveryWaitMax bounds the wait for empty outboxes, which a busy log group never has.

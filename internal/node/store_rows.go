@@ -17,6 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/store/recovery"
 )
 
+// This file connects a log group to its row store: it opens and closes the store, and runs the reads of loops and turns.
+
 // Rows configures the state of log groups.
 type Rows struct {
 	Open   rows.Open

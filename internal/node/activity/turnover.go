@@ -10,8 +10,8 @@ import (
 )
 
 // This file keeps the requests that wait for another application from filling the slots of new ones
-// (docs/design/calls-between-applications.md#slots-and-retries).
-// It only ends contexts. The function of the attempt reports what has happened to its request.
+// (docs/design/calls-between-applications.md#slots-and-retries). It only ends contexts. The function of the attempt reports
+// what has happened to its request.
 
 // turnoverEvery is the time between two looks at a line with more attempts than slots.
 const turnoverEvery = 50 * time.Millisecond

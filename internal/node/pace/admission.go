@@ -45,8 +45,8 @@ const (
 	warnAfter = 5 * time.Second        // of waiting without a break
 )
 
-// Inlet is the part of a gate for one kind. Executors report to it the turns that its work causes: those of calls
-// at an entity, and all turns of a workflow. The reads of an entity have an inlet of their own, so they pass its updates.
+// AdmissionQueue is the part of a gate for one kind. Executors report to it the turns that its work causes: those of calls at an
+// entity, and all turns of a workflow. The reads of an entity have an admission queue of their own, so they pass its updates.
 type AdmissionQueue struct {
 	gate       *Gate
 	kind       string
@@ -111,7 +111,7 @@ func newAdmissionQueue(g *Gate, k *msg.Kind) *AdmissionQueue {
 	return l
 }
 
-// Of returns the inlet of a kind that hears of a turn, or nil. The inlet may be nil.
+// Of returns the admission queue of a kind that hears of a turn, or nil. The receiver may be nil.
 func (l *AdmissionQueue) Of(t *msg.Turn) *AdmissionQueue {
 	switch {
 	case l == nil, t.Awaited, t.Mode == msg.ModeWorkflow:
@@ -134,7 +134,7 @@ func (l *AdmissionQueue) Queued(t *msg.Turn) int32 {
 	return l.queued.Add(1)
 }
 
-// probe closes the inlet if many calls begin during a long lag. With many connections or log groups, work waits in the
+// probe closes the admission queue if many calls begin during a long lag. With many connections or log groups, work waits in the
 // queues of Go's scheduler and of the loops, and not in those of the executors.
 func (l *AdmissionQueue) probe(passed uint32) {
 	defer l.probing.Store(false)
@@ -145,7 +145,7 @@ func (l *AdmissionQueue) probe(passed uint32) {
 	}
 }
 
-// Taken counts a turn that waits no more. It reports whether the inlet wants its time.
+// Taken counts a turn that waits no more. It reports whether the admission queue wants its time.
 func (l *AdmissionQueue) Taken() (timed bool) {
 	l.queued.Add(-1)
 	if !l.active.Load() {
@@ -185,7 +185,7 @@ func (l *AdmissionQueue) close() {
 	}
 }
 
-// Hold reports whether the inlet keeps a turn that begins or wakes a run for which no caller is known to wait.
+// Hold reports whether the admission queue keeps a turn that begins or wakes a run for which no caller is known to wait.
 func (l *AdmissionQueue) Hold(to Executors, t *msg.Turn) bool {
 	// Timers are held sooner than starts, because no client is waiting to send the next one.
 	passing := int32(manyTurns)
@@ -214,7 +214,7 @@ func (l *AdmissionQueue) isSlow() bool { return l.cost.Load() > int64(Slice) }
 
 func (l *AdmissionQueue) held() int { return l.calls.len() + l.starts.Len() + l.wakes.Len() }
 
-// look releases the work for which there is room, and opens the inlet when none has had to wait for a while.
+// look releases the work for which there is room, and opens the admission queue when none has had to wait for a while.
 func (l *AdmissionQueue) look(now time.Duration, quiet bool, out *released) {
 	l.calls.shed(now, out)
 

@@ -27,7 +27,7 @@ type Gate struct {
 	writes     writes
 	queues     byname.Table[*AdmissionQueue]
 	all        []*AdmissionQueue
-	closed     atomic.Int32 // inlets that hold calls
+	closed     atomic.Int32 // admission queues that hold calls
 	behind     atomic.Int32 // loops
 	releasing  sync.WaitGroup
 
@@ -72,7 +72,7 @@ func (g *Gate) Processors() int {
 // Lag is that of the gate's Scheduler.
 func (g *Gate) Lag(sleep time.Duration) time.Duration { return g.scheduler.Lag(sleep) }
 
-// Inlet returns the inlet of a kind, or nil.
+// AdmissionQueue returns the admission queue of a kind, or nil.
 func (g *Gate) AdmissionQueue(kind string) *AdmissionQueue {
 	if g == nil {
 		return nil
@@ -166,7 +166,7 @@ func (g *Gate) SetPaced(kinds []string) {
 	}
 }
 
-// activate lets release look at an inlet. It reports false after Stop. The caller holds the lock.
+// activate lets release look at an admission queue. It reports false after Stop. The caller holds the lock.
 func (g *Gate) activate(l *AdmissionQueue) bool {
 	if g.stopped {
 		return false
@@ -212,7 +212,7 @@ type released struct {
 	refused  []msg.Waiter // of reads
 	warnings []Stats
 
-	needsCensus bool // the room of an inlet depends on whether its turns wait
+	needsCensus bool // the room of an admission queue depends on whether its turns wait
 }
 
 func (g *Gate) look(quiet bool, out *released) (more bool) {

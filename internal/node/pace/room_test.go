@@ -12,7 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Goal: each rule for the room of an inlet has the effect for which it exists. Method: the test makes the looks, and
+// Goal: each rule for the room of an admission queue has the effect for which it exists. Method: the test makes the looks, and
 // plays the loops and the executors between them.
 
 const milli = time.Millisecond
@@ -26,7 +26,7 @@ type stepped struct {
 
 func (s *stepped) Command(msg.Partition, msg.Command) { s.arrivals++ }
 
-// newStepped returns a closed inlet with a long line of calls, whose turns take some time.
+// newStepped returns a closed admission queue with a long line of calls, whose turns take some time.
 func newStepped(form msg.Form, turn time.Duration) *stepped {
 	g := NewGate([]msg.Kind{{Name: "order", Form: form}}, new(script), slog.New(slog.DiscardHandler))
 	s := &stepped{AdmissionQueue: g.AdmissionQueue("order")}

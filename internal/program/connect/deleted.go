@@ -11,9 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/broker"
 )
 
-// This file keeps the progress of a deleted source (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position). The code,
-// a file or a consumer may declare the
-// source again without an operator, and it must not repeat its records then.
+// This file keeps the progress of a deleted source (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position). The
+// code, a file or a consumer may declare the source again without an operator, and it must not repeat its records then.
 
 // hasProgress reports whether a later source could repeat records of this one.
 func (t *turn) hasProgress() bool { return t.own().position.ID != "" || t.fields.Len(fieldIDs) > 0 }

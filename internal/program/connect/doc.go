@@ -1,6 +1,5 @@
-// Package connect implements sources, which take the records of a broker, a webhook or an event log, and lets
-// operators manage them and sinks (docs/design/sources-and-sinks.md#sources). A source is one entity of a hidden kind, and reads in
-// an activity.
+// Package connect implements sources, which take the records of a broker, a webhook or an event log, and lets operators manage them
+// and sinks (docs/design/sources-and-sinks.md#sources). A source is one entity of a hidden kind, and reads in an activity.
 //
 // Invariants:
 //

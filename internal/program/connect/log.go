@@ -14,8 +14,7 @@ import (
 )
 
 // This file has the sources of Cloudstate's event logs (docs/design/cloudstate.md#declared-views). Such a source does not read. It
-// has an export,
-// whose id is that of its position, and each entity of the log sends its events and keeps its own place.
+// has an export, whose id is that of its position, and each entity of the log sends its events and keeps its own place.
 
 // The maps of such a source, by the id of an entity.
 const (

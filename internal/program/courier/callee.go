@@ -69,7 +69,7 @@ func (c *callee) retried(cause error) workflow.Verdict {
 	return v
 }
 
-// await is the activity of a lookout. While nothing ends, it goes on without a record.
+// await is the activity of a poller. While nothing ends, it goes on without a record.
 func (c *callee) await(ctx context.Context, input msg.Payload) workflow.Verdict {
 	r, err := decode[round](input.Body)
 	if err != nil {
@@ -100,7 +100,7 @@ func (c *callee) await(ctx context.Context, input msg.Payload) workflow.Verdict 
 	}
 }
 
-// find is the activity of a deputy whose start the other application does not know. Its output is a crossing.End.
+// find is the activity of a child whose start the other application does not know. Its output is a crossing.End.
 func (c *callee) find(ctx context.Context, input msg.Payload) workflow.Verdict {
 	r, err := decode[round](input.Body)
 	if err != nil {

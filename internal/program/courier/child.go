@@ -11,13 +11,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// deputy is the code of the children that stand for the runs of a workflow in another application.
+// child is the code of the children that stand for the runs of a workflow in another application.
 type child struct {
 	to   *callee
 	kind Kind
 }
 
-// run is the function of the deputy. Its steps are stored, so another sequence of steps needs an edition.
+// run is the function of the child. Its steps are stored, so another sequence of steps needs an edition.
 // They have no policies, which childRequest adds, so that a replay cannot differ.
 func (d child) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Error) {
 	end, err := d.startOrJoin(x, input)
@@ -50,7 +50,7 @@ func (d child) run(x *workflow.Context, input msg.Payload) (msg.Payload, *msg.Er
 	return msg.Payload{}, failure
 }
 
-// startOrJoin returns the end of the deputy's start. The one after a restart is refused if another run with this input
+// startOrJoin returns the end of the child's start. The one after a restart is refused if another run with this input
 // is open by now, so a second start joins that run.
 func (d child) startOrJoin(x *workflow.Context, input msg.Payload) (crossing.End, *msg.Error) {
 	run := msg.Ref{Kind: d.kind.Name, Key: x.Target().Key}
@@ -71,7 +71,7 @@ func (d child) startAndWait(x *workflow.Context, run msg.Ref, key string, input 
 	sure := x.WithoutCancel()
 	start := sure.Call(msg.Outgoing{Target: outbox, Handler: msg.HandlerRequest, Payload: input, Marks: named})
 
-	// The other application decides how a cancelled run ends, so the deputy goes on waiting.
+	// The other application decides how a cancelled run ends, so the child goes on waiting.
 	if cancelled := x.AwaitUntilCancelled(start); cancelled != nil {
 		sure.Send(msg.Outgoing{Kind: msg.MessageSignal, Target: outbox, Handler: msg.HandlerRequest, Marks: named})
 	}
@@ -107,7 +107,7 @@ func failureOf(end *crossing.End) *msg.Error {
 	return failure.With(e.Also...)
 }
 
-// childRequest returns the request for a message of a deputy: a start, or the cancellation of one.
+// childRequest returns the request for a message of a child: a start, or the cancellation of one.
 func childRequest(t *msg.Turn, out *msg.Outgoing) request {
 	own := t.Message.Target
 	key := out.Marks.Remote().StartKey
@@ -129,7 +129,7 @@ func childRequest(t *msg.Turn, out *msg.Outgoing) request {
 	return r
 }
 
-// policyAfter returns the conflict policy of a deputy's start. If a restart has started the deputy over, it does the same
+// policyAfter returns the conflict policy of a child's start. If a restart has started the child over, it does the same
 // to the other application's run, unless that has always been a stranger's.
 func policyAfter(ends []crossing.End, mayBeRestart bool) msg.ConflictPolicy {
 	if mayBeRestart { // An earlier restart may have been refused.
@@ -150,7 +150,7 @@ func policyAfter(ends []crossing.End, mayBeRestart bool) msg.ConflictPolicy {
 	return msg.ConflictRejectIfOpen
 }
 
-// earlierEnds returns the last end that each earlier run of a deputy has got, or else the zero value, oldest first.
+// earlierEnds returns the last end that each earlier run of a child has got, or else the zero value, oldest first.
 // The fields may be nil.
 func earlierEnds(fields msg.Fields) (ends []crossing.End) {
 	if fields == nil {

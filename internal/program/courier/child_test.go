@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// Goal: a deputy that release 0.9.0 has left after any turn goes on as it would have there. Method: testdata/deputies has
+// Goal: a child that release 0.9.0 has left after any turn goes on as it would have there. Method: testdata/deputies has
 // journals that servers of that release have written, with one entry on each line. Each prefix is replayed, and the next
 // turn must have the steps of the next entry, and the same requests. Add journals for a new form, and change none.
 
@@ -34,7 +34,7 @@ func storedJournal(t *testing.T, name string) (journal msg.Journal) {
 	return journal
 }
 
-// lists are the fields of a deputy: its journal, and those of its earlier runs.
+// lists are the fields of a child: its journal, and those of its earlier runs.
 type lists struct {
 	msg.Journal
 	earlier map[string]msg.Journal

@@ -32,7 +32,7 @@ type Kind struct {
 	Output func(shown []byte) (msg.Payload, error)
 }
 
-// The stored names of the handlers of ferries and lookouts, beside msg.HandlerRequest.
+// The stored names of the handlers of outboxes and pollers, beside msg.HandlerRequest.
 const (
 	handlerAnswered = "answered"
 	handlerWatch    = "watch"
@@ -47,14 +47,14 @@ const (
 	verbFind    = "find"
 )
 
-// Courier runs the ferries, deputies and lookouts of a program. It is safe for concurrent use.
+// Courier runs the outboxes, children and pollers of a program. It is safe for concurrent use.
 type Courier struct {
 	runtime    *workflow.Runtime
 	kinds      []msg.Kind
 	activities []program.Activity
 
 	routes map[string][]route  // by the kind of the other application; several only in a simulation
-	own    map[string]*ownKind // by the kind of a ferry or deputy
+	own    map[string]*ownKind // by the kind of an outbox or child
 	codes  map[string]code     // by activity
 }
 
@@ -68,13 +68,13 @@ type route struct {
 	callers map[string]bool
 }
 
-// ownKind is the kind of the ferries to an application, or of the deputies of one of its workflows.
+// ownKind is the kind of the outboxes to an application, or of the children of one of its workflows.
 type ownKind struct {
 	to    *callee
-	child *workflow.Definition // nil for ferries
+	child *workflow.Definition // nil for outboxes
 }
 
-// New returns the courier to some applications. Its deputies share the runtime with the workflows of the program.
+// New returns the courier to some applications. Its children share the runtime with the workflows of the program.
 func New(applications []Application, runtime *workflow.Runtime) *Courier {
 	c := &Courier{runtime: runtime, routes: map[string][]route{}, own: map[string]*ownKind{}, codes: map[string]code{}}
 	for _, a := range applications {
@@ -95,7 +95,7 @@ func New(applications []Application, runtime *workflow.Runtime) *Courier {
 	return c
 }
 
-// calleeOf returns the callee with the name of an application. For a new one it adds the ferries and the activities.
+// calleeOf returns the callee with the name of an application. For a new one it adds the outboxes and the activities.
 func (c *Courier) calleeOf(a *Application) *callee {
 	to := &callee{Remote: &msg.Remote{Name: a.Name}, conn: a.Conn}
 	if known := c.own[to.RemoteOutboxKind()]; known != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// Goal: ferries and lookouts keep their invariants and their stored form. Each test steps one entity by hand, without an
+// Goal: outboxes and pollers keep their invariants and their stored form. Each test steps one entity by hand, without an
 // engine. Package teams compares whole applications with a monolith.
 
 const recordBytesMax = 8 << 20
@@ -52,7 +52,7 @@ type answering func(client.Request) (client.Reply, error)
 
 func (f answering) Invoke(_ context.Context, r client.Request) (client.Reply, error) { return f(r) }
 
-// entity is a ferry or lookout.
+// entity is an outbox or poller.
 type entity struct {
 	t       *testing.T
 	courier *Courier
@@ -123,7 +123,7 @@ func (e *entity) perform() (*msg.Outcome, *msg.Error) {
 	return e.step(msg.Message{Handler: handler, Payload: result.Output, Err: result.Err}), nil
 }
 
-// charge routes a message from a step of the order, and gives it to the ferry.
+// charge routes a message from a step of the order, and gives it to the outbox.
 func (e *entity) charge(kind msg.MessageKind, step msg.StepNumber, input msg.Payload) *msg.Outcome {
 	e.t.Helper()
 	turn := &msg.Turn{Mode: msg.ModeWorkflow, Message: &msg.Message{Target: order}, Workflow: &msg.Workflow{Run: 7, StartedAt: 5, Seed: msg.Fingerprint{1}}}
@@ -154,7 +154,7 @@ func want[T comparable](t *testing.T, what string, got, want T) {
 	}
 }
 
-// withoutFormat8 returns the entry of a ferry without the members that format 8 has added. It must have them.
+// withoutFormat8 returns the entry of an outbox without the members that format 8 has added. It must have them.
 func withoutFormat8(t *testing.T, entry []byte) string {
 	t.Helper()
 	text := string(entry)

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// This file has the activity that delivers the first request of a ferry.
+// This file has the activity that delivers the first request of an outbox.
 
 // gapMax is the longest time for which one obstacle is taken to have stood, if the attempts before and after a restart
 // of this application have both met it. Otherwise each deployment would put the backlog of an expired token in doubt.

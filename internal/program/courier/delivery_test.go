@@ -28,7 +28,7 @@ func TestAgeCountsFromTheFirstAttemptThatMayHaveArrived(t *testing.T) {
 	for name, c := range map[string]struct {
 		attempts []attempt
 		sent     bool // its submissions succeed
-		before   bool // it has entered its ferry under the rules of release 0.9.0
+		before   bool // it has entered its outbox under the rules of release 0.9.0
 		want     string
 	}{
 		"refusals":                      {attempts: []attempt{{err: refused}, {err: denied}, {err: later}, {}}, want: "[0 0 0 0]"},

@@ -11,9 +11,8 @@ import (
 )
 
 // This file keeps the requests that may be repeats, but that the other application cannot recognise
-// (docs/design/calls-between-applications.md#requests-in-doubt).
-// Such a request has an activity that sends nothing, and fails with the cause. So the lists, the overview and the
-// command that ends a request treat it as they treat any request that waits.
+// (docs/design/calls-between-applications.md#requests-in-doubt). Such a request has an activity that sends nothing, and fails with
+// the cause. So the lists, the overview and the command that ends a request treat it as they treat any request that waits.
 
 // doubt is the stored cause for which a request is in doubt. The zero value means none.
 type doubt string

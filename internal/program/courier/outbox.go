@@ -10,7 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// outboxField is the map with the entries of a ferry, by their numbers.
+// outboxField is the map with the entries of an outbox, by their numbers.
 const outboxField = "requests"
 
 const (
@@ -21,7 +21,7 @@ const (
 	deliveryPauseMax = 15 * time.Second
 )
 
-// outboxRoot has the numbers of a ferry's first entry, which is being delivered, and of the next one to arrive.
+// outboxRoot has the numbers of an outbox's first entry, which is being delivered, and of the next one to arrive.
 type outboxRoot struct {
 	Head  uint64   `json:"head"`
 	Tail  uint64   `json:"tail"`
@@ -34,7 +34,7 @@ type outboxRoot struct {
 	Suspects map[string]uint64 `json:"suspects,omitempty"`
 }
 
-// outboxEntry is a request in a ferry, and the input of the activity that delivers it.
+// outboxEntry is a request in an outbox, and the input of the activity that delivers it.
 type outboxEntry struct {
 	request
 	Since       msg.Time          `json:"since"`
@@ -46,7 +46,7 @@ type outboxEntry struct {
 	Aged        bool              `json:"aged,omitempty"`  // its attempts note whether they may have arrived; not before msg.RulesDefaults
 }
 
-// ferry is a turn of a ferry.
+// outbox is a turn of an outbox.
 type outbox struct {
 	to      *callee
 	turn    *msg.Turn

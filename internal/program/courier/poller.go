@@ -9,24 +9,24 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
-// A lookout asks about all its starts in rounds, each of which is one activity. A round either waits until a start has
+// A poller asks about all its starts in rounds, each of which is one activity. A round either waits until a start has
 // ended, or only looks. A new start interrupts a wait, because that does not cover it. A look follows, which nothing
 // interrupts, so that a stream of new starts cannot keep all answers away.
 
-// pollerField is the map with the waiters of a lookout, by the keys of their starts.
+// pollerField is the map with the waiters of a poller, by the keys of their starts.
 const pollerField = "waits"
 
 const (
-	// waitsMax bounds the starts of one lookout, and so its records and its pauses. It passes further ones on.
+	// waitsMax bounds the starts of one poller, and so its records and its pauses. It passes further ones on.
 	waitsMax = 512
 	// pausePerWait is the least time between the beginnings of two rounds, for each start. A round costs both sides
-	// about 10 µs for each, so a busy lookout takes a small share of a processor. A full one pauses for a quarter second.
+	// about 10 µs for each, so a busy poller takes a small share of a processor. A full one pauses for a quarter second.
 	pausePerWait = 500 * time.Microsecond
 	// roundPauseMax is the longest pause after a failed round.
 	roundPauseMax = 5 * time.Second
 )
 
-// waiter is a deputy that waits for its start.
+// waiter is a child that waits for its start.
 type waiter struct {
 	ID      string   `json:"id"`
 	ReplyTo *address `json:"reply_to"`
@@ -40,7 +40,7 @@ type watch struct {
 	Depth    int    `json:"depth,omitempty"` // see msg.Remote.RemotePollerOf
 }
 
-// pollerRoot describes the present round of a lookout.
+// pollerRoot describes the present round of a poller.
 type pollerRoot struct {
 	Workflow string   `json:"workflow"`
 	Due      msg.Time `json:"due"` // of its beginning
@@ -55,7 +55,7 @@ type round struct {
 	Looks    bool   `json:"looks,omitempty"`
 }
 
-// lookout is a turn of a lookout.
+// poller is a turn of a poller.
 type poller struct {
 	to      *callee
 	turn    *msg.Turn
@@ -99,7 +99,7 @@ func (l poller) watch() error {
 	return nil
 }
 
-// settle replies to the deputies whose starts have ended, and begins the next round.
+// settle replies to the children whose starts have ended, and begins the next round.
 func (l poller) settle() error {
 	root, err := rootOf[pollerRoot](l.turn)
 	if err != nil {
@@ -110,7 +110,7 @@ func (l poller) settle() error {
 		return err
 	}
 
-	// Only an operator ends a round with an error. The deputies still wait, so another round follows.
+	// Only an operator ends a round with an error. The children still wait, so another round follows.
 	var report crossing.Report
 	if m := l.turn.Message; m.Err == nil {
 		if report, err = decode[crossing.Report](m.Payload.Body); err != nil {
@@ -156,7 +156,7 @@ func (l poller) beginRound(root pollerRoot, waiters map[string]waiter) {
 	}}
 }
 
-// stopRound ends the activity of the lookout. Even a turn with an outcome needs that, because the outcome may be
+// stopRound ends the activity of the poller. Even a turn with an outcome needs that, because the outcome may be
 // that of a round which was stopped too late.
 func (l poller) stopRound() { l.outcome.Stop = []msg.StepNumber{1} }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
-// This file turns the messages of an outcome to their ferries and deputies, and refuses those that cannot cross.
+// This file turns the messages of an outcome to their outboxes and children, and refuses those that cannot cross.
 
 // find returns the route on which a sender reaches a kind, or nil if that is not another application's.
 func (c *Courier) find(sender, kind string) *route {
@@ -91,7 +91,7 @@ func (c *Courier) checkOutcome(sender string, o *msg.Outcome) (err error) {
 			err = cmp.Or(err, Refusal(what, r.to.Remote))
 		}
 
-		// A Ref may come from a client, whose lock on a ferry would hold up the requests of others.
+		// A Ref may come from a client, whose lock on an outbox would hold up the requests of others.
 		if own := c.own[kind]; own != nil && what != "" {
 			err = cmp.Or(err, Refusal(what, own.to.Remote))
 		}
@@ -142,7 +142,7 @@ func obstacleOf(out *msg.Outgoing) string {
 	return ""
 }
 
-// redirect turns a message to its ferry. One for a workflow goes through the inbox of the deputy, where it keeps its
+// redirect turns a message to its outbox. One for a workflow goes through the inbox of the child, where it keeps its
 // order with the start and the cancellation of a child.
 func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 	sender, target := t.Message.Target, out.Target
@@ -153,7 +153,7 @@ func (r *route) redirect(ctx context.Context, t *msg.Turn, out *msg.Outgoing) {
 	switch mode := r.Handler(out.Handler).Mode; {
 	case mode == msg.ModeRead:
 		next.Reads = true
-	case r.Form == msg.FormMachine: // A call would hold up the ferry while the machine defers it.
+	case r.Form == msg.FormMachine: // A call would hold up the outbox while the machine defers it.
 		next.Operation = client.Submit
 	case mode == msg.ModeSignal:
 		next.Operation = client.Signal
@@ -189,11 +189,11 @@ func enclose(out *msg.Outgoing, r *request) {
 	out.OnConflict = msg.ConflictAttach
 }
 
-// markStart adds the marks to the start of a deputy.
+// markStart adds the marks to the start of a child.
 func markStart(t *msg.Turn, out *msg.Outgoing) {
 	w := t.Workflow
 	out.Marks.Update(func(marks *msg.RareMarks) {
-		// The key comes from the parent's step, because a restore may lose the deputy and repeat that step.
+		// The key comes from the parent's step, because a restore may lose the child and repeat that step.
 		marks.Remote = msg.RemoteMarks{StartKey: stepKey(t, out.Target, out), Kept: out.Kept, Follows: w.LineageOrZero().Earlier > 0}
 	})
 }

@@ -18,7 +18,7 @@ type Request struct {
 	Input          msg.Payload
 }
 
-// ReadRequest returns the request in the input of msg.HandlerRequest or of a ferry's activity. It reports false for
+// ReadRequest returns the request in the input of msg.HandlerRequest or of an outbox's activity. It reports false for
 // any other value.
 func ReadRequest(body []byte) (Request, bool) {
 	r, err := decode[request](body)
@@ -53,7 +53,7 @@ func TargetOf(body []byte) msg.Ref {
 	return msg.Ref{}
 }
 
-// EachRequest yields the requests in the fields of a ferry, which may be nil. Any other entity has none.
+// EachRequest yields the requests in the fields of an outbox, which may be nil. Any other entity has none.
 func EachRequest(fields msg.Fields, yield func(Request)) {
 	if fields == nil {
 		return
@@ -66,9 +66,9 @@ func EachRequest(fields msg.Fields, yield func(Request)) {
 	})
 }
 
-// OldestRequest returns the time at which the first request of a ferry has entered it. It returns 0 for any other root.
+// OldestRequest returns the time at which the first request of an outbox has entered it. It returns 0 for any other root.
 func OldestRequest(root []byte) msg.Time {
-	r, _ := decode[outboxRoot](root) // The engine parks a ferry that cannot read its root, and that has its own alert.
+	r, _ := decode[outboxRoot](root) // The engine parks an outbox that cannot read its root, and that has its own alert.
 	return r.Since
 }
 
@@ -94,7 +94,7 @@ func ApplicationAmong(served []msg.Kind, kind string) string {
 	return application
 }
 
-// IsDelivery reports whether an activity is one of the ferries to an application. Its input has a request.
+// IsDelivery reports whether an activity belongs to an outbox to an application. Its input has a request.
 func IsDelivery(to *msg.Remote, activity string) bool {
 	return activity == to.RemoteOutboxKind()+"."+verbDeliver || IsDoubt(to, activity)
 }
@@ -104,12 +104,12 @@ func IsDoubt(to *msg.Remote, activity string) bool {
 	return activity == to.RemoteOutboxKind()+"."+verbDoubt
 }
 
-// SurveysOfRemoteOutboxes returns surveys that together list the ferries to an application. They end before the lookouts,
+// SurveysOfRemoteOutboxes returns surveys that together list the outboxes to an application. They end before the pollers,
 // so runs that are only awaited cost nothing. If the name of one kind begins with that of another, rows may repeat.
 func SurveysOfRemoteOutboxes(to *msg.Remote, depth msg.Depth) []msg.Survey {
 	surveys := make([]msg.Survey, len(to.Kinds))
 	for n, kind := range to.Kinds {
-		// The key of a ferry goes on with hexadecimal digits. A survey ends at Before only if it has a limit.
+		// The key of an outbox goes on with hexadecimal digits. A survey ends at Before only if it has a limit.
 		last := msg.Place{Ref: msg.Ref{Kind: to.RemoteOutboxKind(), Key: kind + "-g"}}
 		surveys[n] = msg.Survey{Subject: msg.SubjectEntities, Depth: depth, Kind: to.RemoteOutboxKind(), Prefix: kind + "-", Before: last, Limit: math.MaxInt32 / 2}
 	}

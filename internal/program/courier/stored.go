@@ -12,9 +12,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
-// This file has the stored types that ferries and lookouts share. Operators read their JSON in states and dead letters.
+// This file has the stored types that outboxes and pollers share. Operators read their JSON in states and dead letters.
 
-// The engine writes at most 8 MiB in a record. A ferry's record may have a request twice, or a result and the next
+// The engine writes at most 8 MiB in a record. An outbox's record may have a request twice, or a result and the next
 // request, or an error and two requests.
 const (
 	requestBytesMax = 3 << 20
@@ -70,7 +70,7 @@ type address struct {
 	Step   msg.StepNumber `json:"step"`
 }
 
-// addressOf returns the address of a step, or nil. No client can wait for a ferry.
+// addressOf returns the address of a step, or nil. No client can wait for an outbox.
 func addressOf(to msg.ReplyTo) *address {
 	if !to.Workflow() {
 		return nil

@@ -12,8 +12,7 @@ import (
 )
 
 // This file serves the queues that limit services (docs/design/service-limits.md#limits-are-queues). No code declares them: the
-// registry of the services
-// has their names, and passes each change on. All their limits are overrides.
+// registry of the services has their names, and passes each change on. All their limits are overrides.
 
 // The handlers of a queue for the registry. Their input is a Request, their output an answer.Queue.
 const (

@@ -45,7 +45,7 @@ func StoredAnswerTo(names ...string) StoredAnswer {
 // Error implements error.
 func (StoredAnswer) Error() string { return "the answer is stored, so a retry gets it again" }
 
-// This file looks into the errors that an attempt has joined, to decide whether another attempt can help.
+// Joined errors. The errors that an attempt has joined decide whether another attempt can help.
 
 // storedAdvice follows the message of a stored refusal that ends an activity.
 const storedAdvice = "; this answer is stored, so the activity is not retried: an update that means \"later\" returns holdfast.RetryAfter"

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/courier"
 )
 
-// This file makes one program of several apps, for a simulation. Each app keeps its carried headers, its Exact and
-// its interceptors, and reaches the others only through its Remotes.
+// This file makes one program of several apps, for a simulation. Each app keeps its carried headers, its Exact and its
+// interceptors, and reaches the others only through its Remotes. Fake replaces some functions of a program with those of another.
 
 // membership has the app of each kind and activity of such a program.
 type membership struct {
@@ -50,7 +50,7 @@ func (p *Program) Beside(others []*Program) (*Program, error) {
 }
 
 // RunsOwnCode reports whether the runs of a kind execute code of the app under test: no fake, no code of an app beside
-// it, and no deputy of a remote run.
+// it, and no remote child, which only stands for a run in another application.
 func (p *Program) RunsOwnCode(kind string) bool {
 	k := p.kinds.Get(kind)
 	return k != nil && k.fake == nil && p.app.ownerOf(kind) == p.app.callers()[0]

@@ -8,6 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program"
 )
 
+// This file finds renamed fields in the values of a run: those that its journal has recorded, and those that are delivered to it.
+
 // ResultOf describes the result of a step. It has no slot if only the code of the run knows its type.
 func ResultOf(step *msg.Step) Value {
 	to, handler := step.Addressee()
@@ -82,7 +84,7 @@ func (p *Program) checkRenamed(log *msg.FieldLog, v Value) error {
 	return nil
 }
 
-// This file finds renamed fields in the signals, requests and results that have waited for a run during a deployment.
+// Deliveries: the signals, requests and results that have waited for a run during a deployment.
 
 // deliveryCheck checks the deliveries of one run in memory.
 type deliveryCheck struct {

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/attempt"
 )
 
-// This file gives the feeds of the code to package feed, which runs them.
+// This file gives the feeds and streams of the code to package feed, which runs them.
 
 // Defaults and bounds of the options of a feed.
 const (
@@ -147,7 +147,7 @@ func (p *Program) checkAppends(t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	return o
 }
 
-// This file has the additions that make a feed a stream.
+// Streams: the additions that make a feed a stream.
 
 const (
 	// streamKeepDefault is about eight minutes of one writer.

@@ -17,9 +17,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
-// This file decides which fields of a stored value are lost: the value has them, they are not zero, the type had
-// them when the value was accepted or has renamed them before, and the program neither reads nor drops them
-// (docs/design/changing-types.md#the-field-log).
+// This file decides which fields of a stored value are lost: the value has them, they are not zero, the type had them when the
+// value was accepted or has renamed them before, and the program neither reads nor drops them
+// (docs/design/changing-types.md#the-field-log). It also finds the fields that are newer than a step.
 
 // slot is the type of a msg.Slot in this program.
 type slot struct {
@@ -261,7 +261,7 @@ func (p *Program) stepDrops(k *Kind) func(workflow.Receiver, string) bool {
 	}
 }
 
-// This file leaves a field of a protobuf message out of the comparison with a step that is older than the field. A newer
+// Later fields. A field of a protobuf message is left out of the comparison with a step that is older than the field. A newer
 // client or worker may have sent it to code that ignored it, and later code passes it on (docs/design/values.md#protobuf-messages).
 
 // inputAsOf is workflow.Definition.InputAsOf.

@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
-// This file refuses the inputs of handlers and events that have a renamed field.
+// This file checks the inputs of handlers and events. It refuses one that has a renamed field, or that must be lossless and would
+// lose a value. It also warns of members that a handler drops.
 
 // receiver has the slots of an input under each name of its handler, because the field log knows no aliases.
 type receiver []*slot
@@ -94,8 +95,8 @@ func (p *Program) refuseLoss(r *msg.Request) *msg.Error {
 	return nil
 }
 
-// This file warns, once for each handler with a codec, of a member that it drops from an input in JSON. The sender may
-// use the JSON of that codec's format, which has other names than Go's.
+// Dropped members. Each handler with a codec warns once of a member that it drops from an input in JSON. The sender may use the
+// JSON of that codec's format, which has other names than Go's.
 
 func (p *Program) watchSurplus(in *shape.Input) {
 	if !in.HasCodec() {

@@ -12,9 +12,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/members"
 )
 
-// This file has the one guess about data of release 0.4.0 and earlier, which has no layouts. An entry that is older
-// than its state was either returned unchanged by Migrate, or has missed its conversion. In the first case, Migrate
-// returns the same entry for each of the two versions.
+// This file is for the states that release 0.4.0 and earlier have stored, which have no layouts. Only such old data needs it, so a
+// newcomer can skip it. The exceptions are reading.replaces, and reportEmptied and checkMigratedEntries with their helpers, which
+// serve the migrations of any state.
+
+// The one guess about such data. An entry that is older than its state was either returned unchanged by Migrate, or has missed its
+// conversion. In the first case, Migrate returns the same entry for each of the two versions.
 
 // dependsOnVersion reports whether some entries give other results as entries of their own version than as those of
 // their state's version. It reports false if that cannot be decided.
@@ -100,7 +103,7 @@ func addResults(results map[trialResult]bool, field string, collection []byte, e
 	}
 }
 
-// Release 0.4.0 and earlier kept the entries of a map or list that Migrate did not write, and a program may rely on
+// Unwritten entries. Release 0.4.0 and earlier kept the entries of a map or list that Migrate did not write, and a program may rely on
 // that. So a state of a version that only those releases have served still keeps them (docs/design/changing-types.md#migrations).
 
 // keepUnwritten copies the entries of the maps and lists that Migrate has neither written nor moved.

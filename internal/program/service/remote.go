@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
-// This file declares the kinds of other applications to the program. Package courier carries the requests.
+// This file declares the kinds of other applications to the program, and checks their results. Package courier carries the requests.
 
 // Remote names the kinds that another application serves.
 type Remote struct {
@@ -54,7 +54,7 @@ func (p *Program) addRemotes(a *App) {
 	d := &p.description
 	d.Kinds = append(d.Kinds, p.courier.Kinds()...)
 	d.Activities = append(d.Activities, p.courier.Activities()...)
-	if !queue.IsServed(*d) { // Ferries repeat their requests through hidden queues.
+	if !queue.IsServed(*d) { // Remote outboxes repeat their requests through hidden queues.
 		d.Kinds = append(d.Kinds, p.queues.Describe().Kinds...)
 	}
 }
@@ -148,7 +148,8 @@ func (r *Run) noteRemoteSend(out *msg.Outgoing) {
 	}
 }
 
-// remoteChildFor turns the start of a child to its deputy. It leaves a start with another policy for the courier to refuse.
+// remoteChildFor turns the start of a workflow in another application to its remote child. It leaves a start with another
+// policy for the courier to refuse.
 func (r *Run) remoteChildFor(out *msg.Outgoing) (isRemote bool) {
 	to, _ := r.remoteOf(out.Target.Kind)
 	out.Crosses = to != nil
@@ -243,9 +244,9 @@ func (v *validation) checkRemote(r *Remote, places map[string]string) {
 	}
 }
 
-// This file parks a run that cannot read the result of another application
-// (docs/design/calls-between-applications.md#values-that-cannot-be-read). The effect stands there, so
-// an error would make the run compensate for work that has succeeded.
+// Unreadable results. A run is parked if it cannot read the result of another application
+// (docs/design/calls-between-applications.md#values-that-cannot-be-read). The effect stands there, so an error would make the run
+// compensate for work that has succeeded.
 
 // CheckResult follows the first decoding of a handler's result, whose error may be nil. It does not return if the result
 // is from another application, and the run cannot read it or would read zero in place of a renamed field.

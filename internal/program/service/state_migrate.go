@@ -271,8 +271,8 @@ func sortName(stored msg.Fields, name string) string {
 	return strings.TrimSpace(string(storedHolder(stored, name)))
 }
 
-// This file converts entries that are stored in the root, for a kind that has MigrateEntry and no Migrate. The result
-// is the same as if an update had stored them on their own first.
+// Entries in the root. The next two functions convert them for a kind that has MigrateEntry and no Migrate. The result is the same
+// as if an update had stored them on their own first.
 
 // convertInline converts the value of each field that is a Map or List, or has been one since the state was stored.
 func (x *conversion) convertInline() error {

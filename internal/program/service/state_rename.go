@@ -14,7 +14,7 @@ import (
 )
 
 // This file keeps a handler from getting zero in place of a field that was renamed (docs/design/changing-types.md#migrations and
-// docs/design/changing-types.md#renamed-inputs).
+// docs/design/changing-types.md#renamed-inputs). It also finds the entries of a field whose name has changed only in case.
 
 // isRenamed reports whether a removed field of a value looks renamed: the value lacks a field that has come in its
 // place. Absent has the fields that its struct lacks. Unless the value is an input, any newer one of them counts.
@@ -194,10 +194,9 @@ func (c *stateCodec) withRenameChecks(sites []entries.Site, log *msg.FieldLog) [
 	return sites
 }
 
-// This file finds the entries of a field whose name has changed only in case (docs/design/changing-types.md#renamed-inputs). They
-// stay under their
-// stored name, since a large map cannot be written again in one record. The root keeps that spelling too. Thus it
-// tells them from entries that the state has left behind, which must not return when the field becomes empty.
+// Names that have changed only in case (docs/design/changing-types.md#renamed-inputs). The entries of such a field stay under their
+// stored name, since a large map cannot be written again in one record. The root keeps that spelling too. Thus it tells them from
+// entries that the state has left behind, which must not return when the field becomes empty.
 
 // declaredName returns the name of the field that reads a stored name, or else that name itself. Fields whose
 // names differ only in case read only their own.

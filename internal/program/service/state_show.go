@@ -11,6 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/entries"
 )
 
+// This file shows a stored state as its handlers see it, and warns of a root that is getting too large.
+
 // newReader returns a handler that loads states as a read does. It has no Activate, which need not be quick or pure.
 func newReader(name string, k *boundKind) *boundHandler {
 	options := *cmp.Or(k.options, new(Options))

@@ -7,6 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/service/shape"
 )
 
+// This file finds the options of declarations and requests that cannot work where they are given.
+
 // checkRequests finds the requests of a workflow with locks.
 func (v *validation) checkRequests(k *boundKind) {
 	w := k.workflow()
@@ -21,8 +23,8 @@ func (v *validation) checkRequests(k *boundKind) {
 	}
 }
 
-// This file refuses the options that promise a guarantee which their request cannot have. Any other option without an
-// effect does no harm, and is ignored.
+// Guarantees. An option is refused if it promises a guarantee which its request cannot have. Any other option without an effect
+// does no harm, and is ignored.
 
 // CheckGuarantees returns an error if a request has such an option. The request comes from a handler or workflow if
 // inTurn is set, and from a client otherwise.
@@ -44,7 +46,7 @@ func checkKeyless(noun, name string, r *client.Request) *msg.Error {
 	return msg.Invalid("%s %s cannot have an IdempotencyKey here: remove it, and let the receiver compare an id in the input", noun, name)
 }
 
-// This file has the option Varies, which a declaration keeps in the shape of its input.
+// The option Varies. A declaration keeps it in the shape of its input.
 
 // WholeInput stands for all fields in Contract.Varies.
 const WholeInput = value.Whole

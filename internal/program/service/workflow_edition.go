@@ -9,6 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
+// This file has the functions of a workflow: its editions, and the end of a pass of a loop.
+
 // Function calls the function of a workflow. It begins with Run.Begin and returns Run.End.
 type Function func(r *Run, input msg.Payload) (msg.Payload, *msg.Error)
 

@@ -11,6 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
+// This file has the declared progress of a workflow, and computes the attributes that follow from the input of a run
+// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
+
 // Progress is the declared progress of a workflow.
 type Progress struct {
 	StartsRun bool // Validate reports it
@@ -50,9 +53,6 @@ func (v *validation) checkProgress(k *Kind) {
 		v.checkShapes(p.At, name, &shape.Shape{Void: true, Codec: p.Value.Codec}, &p.Value)
 	}
 }
-
-// This file computes the attributes that follow from the input of a run
-// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
 
 var errUnreadInput = errors.New("the code cannot read the input")
 

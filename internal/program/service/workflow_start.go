@@ -8,7 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
-// This file finds and checks the signals that are declared with StartsRun. See docs/design/starts-and-signals.md#conditional-policies.
+// This file finds and checks the signals that are declared with StartsRun, and checks the conditions and policies of starts.
+// See docs/design/starts-and-signals.md#conditional-policies.
 
 // startingSignals returns the starting signals of a workflow.
 func (k *Kind) startingSignals() (signals []*Handler) {

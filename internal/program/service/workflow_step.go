@@ -17,6 +17,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow"
 )
 
+// This file has the local steps of a workflow, the invocations of services, and the values that a run refuses.
+
 // Step runs code within the turn, whose result has a shape; see workflow.Context.Local.
 func (r *Run) Step(name string, output *shape.Shape, o *workflow.Options, code workflow.Code) (msg.Payload, *msg.Error) {
 	if o.Pool != "" {
@@ -149,7 +151,7 @@ func invocationOf(start *msg.Outgoing) (r client.Request) {
 	return r
 }
 
-// This file lets a replay refuse exactly the values that its journal has refused, with the same errors
+// Refused values. A replay refuses exactly the values that its journal has refused, with the same errors
 // (docs/design/values.md#waived-refusals).
 
 // Judged returns the argument with which the run encodes or decodes the value at pointer. Pass the error to Refusal.

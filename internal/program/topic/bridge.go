@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
-// This file has the two ends of a topic of KAR or Cloudstate that is a broker's (docs/design/cloudstate.md#topics-of-a-broker). Each
-// is a topic.
+// This file has the two ends of a topic of KAR or Cloudstate that is a broker's
+// (docs/design/cloudstate.md#topics-of-a-broker). Each is a topic.
 
 // Handlers that only front ends call.
 const (

@@ -1,6 +1,5 @@
-// Package viewsink implements the sinks of views, which copy rows to a table or a topic (docs/design/views.md#the-sink-of-a-view). A
-// sink is one
-// entity of a hidden kind. Its activity reads a feed in each partition, and the feeds have the positions.
+// Package viewsink implements the sinks of views, which copy rows to a table or a topic (docs/design/views.md#the-sink-of-a-view).
+// A sink is one entity of a hidden kind. Its activity reads a feed in each partition, and the feeds have the positions.
 //
 // Invariants:
 //

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file decides which runs stay in memory after a turn. The cache then bounds their number and size.
+// This file decides which runs stay in memory after a turn. The cache then bounds their number and size. The file also has the
+// cache's record of the latest erased runs.
 
 const (
 	// farAway is the delay from which a run that waits only for a timer is not kept: it

@@ -12,7 +12,7 @@ import (
 // This file delivers the cancellation of a run, and keeps track of the strands that have learnt of it. The waits that
 // outlast it are in cancel_wait.go. See docs/design/ending-runs.md#cancellation.
 //
-// Invariants, for a patient run:
+// Invariants, for a run whose cancellation is cancelAfterWork:
 //
 //  1. An activity that was under way gets its outcome. If that is the cancellation, it matches no other error.
 //  2. A strand that has gone on with a result, and has not got the cancellation yet, takes no signal. Its next
@@ -31,7 +31,7 @@ const (
 
 func (r *run) isCancelled() bool { return r.cancellation != notCancelled }
 
-// notice is what a strand knows of the cancellation of a patient run.
+// notice is what a strand knows of its run's cancellation, if that is cancelAfterWork.
 type notice struct {
 	outlasted bool // one of its waits has returned a result in place of the cancellation
 	told      bool // one of its waits has returned the cancellation
@@ -149,7 +149,7 @@ func withoutCause(err *msg.Error) *msg.Error {
 	return &plain
 }
 
-// cancelsAfterWork reports whether the cancellation of a patient run has reached the context.
+// cancelsAfterWork reports whether the run's cancellation is cancelAfterWork, and has reached the context.
 func (x *Context) cancelsAfterWork() bool {
 	return x.run.cancellation == cancelAfterWork && !x.shielded
 }
@@ -169,7 +169,7 @@ func (x *Context) noteError(err *msg.Error) *msg.Error {
 	return err
 }
 
-// hasCancellation reports whether the outcome of a future is the cancellation of a patient run.
+// hasCancellation reports whether the outcome of a future is the run's cancellation, and that is cancelAfterWork.
 func (r *run) hasCancellation(f *Future) bool {
 	if r.cancellation != cancelAfterWork || f.err == nil || f.err.Code != msg.CodeCancelled {
 		return false

@@ -8,7 +8,7 @@ import (
 
 // This file has the waits that a cancellation does not end, because their work is under way. See docs/design/ending-runs.md#cancellation.
 
-// patience is the time for which a wait goes on in a cancelled run. A wait has the least patience of its futures,
+// cancelWait is the time for which a wait goes on in a cancelled run. A wait has the shortest cancelWait of its futures,
 // which is the greatest number.
 type cancelWait uint8
 
@@ -18,7 +18,7 @@ const (
 	cancelWaitNone
 )
 
-// waitForWork is wait for the user's code. In a patient run, it gives work that is under way the time to end.
+// waitForWork is wait for the user's code. Under cancelAfterWork, it gives work that is under way the time to end.
 func (x *Context) waitForWork(on []*Future, ready func() bool) (err *msg.Error) {
 	if x.skipsSignals() {
 		err = x.waitWithoutSignals(on, ready)
@@ -77,7 +77,7 @@ func (x *Context) outlastCancellation(on []*Future, ready func() bool) bool {
 	return over && !wasStopped
 }
 
-// alarmsOf returns the futures that are ready when a wait has to look at its patience again. The bound may be nil.
+// alarmsOf returns the futures that are ready when a wait has to look at its cancelWait again. The bound may be nil.
 func (x *Context) alarmsOf(on []*Future, level cancelWait, bound *Future) (alarms []*Future) {
 	if bound != nil && !bound.done {
 		alarms = append(alarms, bound)
@@ -88,7 +88,7 @@ func (x *Context) alarmsOf(on []*Future, level cancelWait, bound *Future) (alarm
 	return alarms
 }
 
-// cancelWaitFor returns the patience of a wait.
+// cancelWaitFor returns the cancelWait of a wait.
 func (r *run) cancelWaitFor(on []*Future) (least cancelWait) {
 	if len(on) == 0 {
 		return cancelWaitNone
@@ -106,7 +106,7 @@ func (f *Future) isStop() bool {
 	return f.isTimeout() || (f.kind == 0 && f.signal == nil && f.condition == nil && f.runner == nil)
 }
 
-// cancelWaitOf returns the patience for a future that is not ready.
+// cancelWaitOf returns the cancelWait for a future that is not ready.
 func (r *run) cancelWaitOf(f *Future) cancelWait {
 	child := r.work.children[f.step]
 	switch {
@@ -120,7 +120,7 @@ func (r *run) cancelWaitOf(f *Future) cancelWait {
 	return cancelWaitNone
 }
 
-// cancelWaitOfStrand returns the patience for the wait of another strand. It is full while that strand has a result to use.
+// cancelWaitOfStrand returns the cancelWait for the wait of another strand. It is full while that strand has a result to use.
 func (r *run) cancelWaitOfStrand(c *coroutine) cancelWait {
 	switch {
 	case c.visited, c.frozen, c.held: // strands that wait for each other would never end

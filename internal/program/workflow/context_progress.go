@@ -9,6 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file has the methods with which the code describes its run: its progress, its attributes, and the labels of its steps.
+
 // SetProgress sets the progress of the run of a workflow, for the outcomes of this turn and later ones.
 // Err is the error of encoding the value. A mistake parks the run, unless the journal is executed.
 //
@@ -80,7 +82,7 @@ func attributeBytes(set, carried []msg.Header) (bytes int) {
 	return bytes
 }
 
-// This file gives steps their labels. A label is only shown, so no execution of the journal reads it.
+// Labels of steps. A label is only shown, so no execution of the journal reads it.
 
 type labelKey struct{}
 

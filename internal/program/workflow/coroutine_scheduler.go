@@ -10,6 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
 )
 
+// This file decides which coroutine of a run is next, and keeps the goroutines on which coroutines run.
+
 // scheduler has the coroutines of a run, and decides which one runs next: they take turns in the order of their
 // creation. This order is stored format, because it numbers the steps.
 type scheduler struct {

@@ -10,7 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file collects all that the end of a run needs to know. The end itself is in end.go.
+// This file collects all that the end of a run needs to know, and has the part of the end that concerns the next pass of a
+// loop. The end itself is in end.go.
 
 // phase says how far the end of a run has come. A function that is registered late leads back to phaseUndoing.
 type phase uint8
@@ -174,7 +175,7 @@ func joinedCauses(err, later *msg.Error) []msg.StepNumber {
 	return steps[:min(len(steps), causesOfRunMax)]
 }
 
-// This file has the part of a run's end that concerns the next pass. It adds no wait, step or mark, so no replay depends on it.
+// The next pass. This part of a run's end adds no wait, step or mark, so no replay depends on it.
 
 // EncodeAtEnd names the function that encodes the state of a loop. If cleanups or strands can still change that state, the
 // run calls it after them, for the input of its tail call or else for its result.

@@ -7,9 +7,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file makes dead letters of the failed updates whose errors no code reads.
-// A failure that code could still read must not become one, since a redelivery would undo the code's reaction.
-// So only an update after the last wait is marked in advance, and the end of the run decides about the others.
+// This file is about the updates that the code of a run has not awaited. Activities that are still open at the end of the run are
+// in end_stop.go.
+//
+// A failed update whose error no code reads becomes a dead letter. A failure that code could still read must not become one,
+// since a redelivery would undo the code's reaction. So only an update after the last wait is marked in advance, and the end of
+// the run decides about the others.
 
 // sentUpdate is an update of the current stretch that has left before the run's end was known. It has only the
 // parts that a dead letter needs. Lists have pointers to it: a wide run's list would otherwise need ever larger blocks,

@@ -8,6 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
+// This file keeps the signals and requests that have arrived at a run until its code receives them, and replies to the requests.
+
 // inbox has the signals that have arrived, and that the code has not received. The zero value is empty.
 type inbox struct {
 	signals map[string]*signal

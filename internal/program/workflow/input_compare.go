@@ -12,7 +12,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file gives an input the affinities that its addresses may have named when a step recorded it.
+// This file lets the input of a step fit its journal in spite of three harmless differences: an address that names another
+// affinity, the time zone or rounding of another machine, and a varying field. The comparison itself is in input.go.
+
+// Affinities. An input gets the affinities that its addresses may have named when a step recorded it.
 
 // withoutAffinities returns a text whose addresses name no affinity.
 func withoutAffinities(text []byte) []byte { return value.WithAffinity(text, nil, nil) }
@@ -92,7 +95,7 @@ func withName(names [][]byte, name []byte) [][]byte {
 	return append(names, name)
 }
 
-// This file lets unchanged code replay in another time zone, or on another processor
+// Differences between machines. Unchanged code has to replay in another time zone, or on another processor
 // (docs/design/changing-workflows.md#time-zones-and-rounding).
 
 // Typed is the Go type of an input.
@@ -142,8 +145,8 @@ func (c *comparison) hasOnlyDrifted(old, now value.Value) (drifted bool) {
 	return drifted
 }
 
-// This file leaves the varying fields of an input out of its comparison with the journal. A step that keeps its input needs
-// nothing for that. A larger one has the hash of the other fields as its ValueHash. See docs/design/changing-workflows.md#varying-fields.
+// Varying fields. These are left out of an input's comparison with the journal. A step that keeps its input needs nothing for that.
+// A larger one has the hash of the other fields as its ValueHash. See docs/design/changing-workflows.md#varying-fields.
 
 // keepVarying is keepInput for a large input with varying fields. Its outline has them all the same,
 // because an erasure recognises a child by it.

@@ -8,8 +8,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
-// This file is frozen. It ends the runs whose function has returned under msg.RulesMarked, as release 0.5.0 does. Their
-// journals depend on each wait and each stopAtCut here, so add, drop, merge or move none. Package msg lists the marks.
+// Only old data needs this file, so a newcomer can skip it. It ends the runs whose function has returned under
+// msg.RulesMarked, as release 0.5.0 does.
+//
+// The file is frozen. The journals of those runs depend on each wait and each stopAtCut here, so add, drop, merge or move
+// none. Package msg lists the marks.
 
 // concludeMarked is concludeUnified for msg.RulesMarked.
 func (r *run) concludeMarked(output msg.Payload, err *msg.Error) *msg.Error {

@@ -14,7 +14,7 @@ import (
 )
 
 // This file gives up the turn of a run whose open steps and strands would exhaust the memory
-// (docs/design/memory-pressure.md#runs-that-are-too-wide).
+// (docs/design/memory-pressure.md#runs-that-are-too-wide). It also keeps such a wide run from being in memory twice.
 //
 // Invariants:
 //
@@ -283,8 +283,8 @@ func (x *Context) refusesStrand(r *run) bool {
 	return r.width.shared != nil && !x.shielded && !r.strands.current.notice.told
 }
 
-// This file keeps a wide run from being in memory twice. After a start, its check and its turn both replay its journal,
-// and a discarded run keeps its strands until they are unwound.
+// Copies of a wide run. The run must not be in memory twice. But after a start, its check and its turn both replay its journal, and
+// a discarded run keeps its strands until they are unwound.
 
 const (
 	// copyPortions is the width from which a second copy of a run waits: a sixteenth of the limit.

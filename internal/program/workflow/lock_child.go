@@ -8,14 +8,23 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the locks of a child that works under those of its parent. It locks the keys that it borrows, and
-// the engine keeps the borrowers of a key apart. See docs/design/locks.md#children-and-lent-keys.
+// This file has both sides of a child that works under the locks of its parent. The child locks the keys that it borrows, and the
+// engine keeps the borrowers of a key apart. See docs/design/locks.md#children-and-lent-keys.
 //
-// Invariants, for runs with a seed:
+// Invariants of the child, for runs with a seed:
 //
 //  1. The code of the child runs only while it holds its keys.
 //  2. Before its first effect, the child gives the keys back while it waits for a signal or a promise: a
 //     sibling may need them to send that.
+//
+// Invariants of the parent, for data that has msg.FormatFacts:
+//
+//  1. A child with Locks or Shares starts after the end of the run's earlier events and messages.
+//  2. It also waits for earlier calls, within a bound: a call may lead to a workflow that needs the child.
+//  3. A patch in the journal stands for each postponed start. Without it the start is a step at once, as in the
+//     journals of earlier releases.
+
+// The child's side: it borrows keys.
 
 // borrowedSuffix ends the name of a step that locks borrowed keys.
 const borrowedSuffix = " of the parent"
@@ -90,16 +99,8 @@ func (r *run) refuseUpdate(key msg.Ref) *msg.Error {
 	return msg.Errorf(msg.CodeConflict, "%s holds the lock of %s shared, which allows only reads: name it in Locks", r.target, key)
 }
 
-// This file starts the children that work under the locks of a run. They keep each other out: see lock_child.go.
-// The run only lets its earlier requests go first. Its later ones never wait, because a child may need them.
-// See docs/design/locks.md#children-and-lent-keys.
-//
-// Invariants, for data that has msg.FormatFacts:
-//
-//  1. A child with Locks or Shares starts after the end of the run's earlier events and messages.
-//  2. It also waits for earlier calls, within a bound: a call may lead to a workflow that needs the child.
-//  3. A patch in the journal stands for each postponed start. Without it the start is a step at once, as in the
-//     journals of earlier releases.
+// The parent's side: it starts the children that work under its locks. They keep each other out, so the parent only lets its
+// earlier requests go first. Its later ones never wait, because a child may need them.
 
 // lending has the futures of a run's work under locks. Some may be ready.
 type lending struct {

@@ -11,8 +11,7 @@ import (
 )
 
 // This file parks a run whose code would silently get a wrong result (docs/design/workflows.md#mistakes-that-park-a-run). The turn is
-// not recorded, so
-// corrected code continues from the last entry. A replay passes the mistakes of its journal, whose effects stand.
+// not recorded, so corrected code continues from the last entry. A replay passes the mistakes of its journal, whose effects stand.
 
 // mistakes has the facts by which a run notices the mistakes of its code.
 type mistakes struct {
@@ -103,8 +102,8 @@ func (r *run) parkIfUnwaited() {
 	}
 }
 
-// This file parks a run whose loop takes Select or Any for a selector which fires each future once. A future stays
-// ready, so such a loop counts one result many times, or never waits.
+// Repeated wins. A run is parked if its loop takes Select or Any for a selector which fires each future once. A future stays ready,
+// so such a loop counts one result many times, or never waits.
 
 var (
 	errRepeatedSelect = errors.New("a Select has returned the same future again: remove a ready future from the arguments, or keep the first result in a variable")
@@ -178,8 +177,7 @@ func (x *Context) noteWin(of []*Future, winner int, ifRepeated error) {
 	}
 }
 
-// This file runs code that a replay leaves out. Such code must not change the way that the run takes, so each
-// way in which it could parks the run.
+// Code that a replay leaves out. Such code must not change the way that the run takes, so each way in which it could parks the run.
 
 // insideUnrecorded is run.inside while that code runs. No step has this name, which is not UTF-8.
 const insideUnrecorded = "\xffunrecorded"

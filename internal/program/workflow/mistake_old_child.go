@@ -28,8 +28,8 @@ func childrenOf(w *msg.Workflow) *laterChildren {
 	return new(laterChildren)
 }
 
-// noteMessage notes the message of a step, if it starts a workflow of this application, or a deputy. A start that is sent
-// to another application has no deputy, and the engine marks no run there that this one has begun.
+// noteMessage notes the message of a step, if it starts a workflow of this application, or a remote child. A start that is sent
+// to another application has no remote child, and the engine marks no run there that this one has begun.
 func (c *laterChildren) noteMessage(step msg.StepNumber, o *msg.Outgoing) {
 	child := o.Target
 	if c == nil || o.Handler != msg.HandlerRun || (o.Crosses && msg.WorkflowOfRemoteChild(child.Kind) == child.Kind) {

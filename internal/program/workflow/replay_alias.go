@@ -11,7 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
-// This file looks up the names in a journal through the aliases of their handlers (docs/design/changing-types.md#renamed-inputs).
+// This file lets a journal outlast a change of the names in it. It looks them up through the aliases of their handlers
+// (docs/design/changing-types.md#renamed-inputs), and follows a kind that has moved between applications.
 
 // signalName returns the name under which the code receives a signal or request of the journal.
 func (r *run) signalName(recorded string) string {
@@ -114,7 +115,7 @@ func (d *Definition) overlookedIn(stored msg.Fields) (names []string) {
 	return names
 }
 
-// This file lets a journal outlast the move of a kind to another application, or back
+// Moved kinds. A journal has to outlast the move of a kind to another application, or back
 // (docs/design/calls-between-applications.md#the-calling-side).
 
 // FailUnlessReplaying is Fail for a request that the journal may have from before such a move.
@@ -127,7 +128,7 @@ func (x *Context) FailUnlessReplaying(err error) {
 // RefuseFinish makes each later Finish of the run a mistake.
 func (x *Context) RefuseFinish(err error) { x.live().finishRefusal = err }
 
-// takeRecordedKind gives the start of a child the kind that its step has, if one of the two is a deputy for the
+// takeRecordedKind gives the start of a child the kind that its step has, if one of the two is a remote child for the
 // workflow of the other. It reports whether it has.
 func takeRecordedKind(step *msg.Step, w *journal.Request) bool {
 	if step.Kind != msg.StepChild || w.Kind != msg.StepChild {

@@ -8,6 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
+// This file lets code that has changed ask which way its journal has taken.
+
 // Patch reports whether the run takes the new way at a change of its code.
 func (x *Context) Patch(name string) bool {
 	r := x.live()

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
-// This file records the values that a run refuses (docs/design/values.md#waived-refusals).
+// This file records the values that a run refuses (docs/design/values.md#waived-refusals), and the fields of the types that
+// only the code of a run knows.
 
 // Refusal describes a value that would lose data.
 type Refusal struct {
@@ -72,9 +73,8 @@ func withAdvice(err *msg.Error, advice string) *msg.Error {
 // Step returns the number of the future's step, which tells the refusals of equal outcomes apart.
 func (f *Future) Step() msg.StepNumber { return f.step }
 
-// This file records the fields of the types that only the code of a run knows: those of local steps and promises.
-// Such a step has no input, so the content type of its input has room for them.
-// See docs/design/changing-types.md#steps-record-their-own-fields.
+// Fields of results. Only the code of a run knows the types of local steps and promises. Such a step has no input, so the content
+// type of its input has room for the fields. See docs/design/changing-types.md#steps-record-their-own-fields.
 
 const fieldsPrefix = "fields "
 

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/journal"
 )
 
-// This file starts children, and asks them to stop.
+// This file starts children, and asks them to stop. It also starts the invocations of services.
 
 // ParentClose decides about a child when its parent ends.
 type ParentClose uint8

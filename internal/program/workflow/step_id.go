@@ -10,8 +10,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/workflow/ids"
 )
 
-// This file makes the ids and random numbers of a run. A run without a seed computes them from a count of calls, as
-// the releases before msg.FormatFacts do.
+// This file makes the ids and random numbers of a run, the serials of its messages to other applications, and the tags of its promises.
+// A run without a seed computes its ids and random numbers from a count of calls, as the releases before msg.FormatFacts do.
+//
+// Invariant of the serials: no two messages of a run with one name have the same Count and Undo. Both follow from the recorded
+// steps alone, so that no deployment can change them.
 
 // NewID returns a unique id, which is the same in every execution.
 func (x *Context) NewID() string { return x.newID(msg.DrawID, ids.CountIDs) }
@@ -124,11 +127,8 @@ func (r *run) hear(on []*Future) {
 	}
 }
 
-// This file numbers the messages of a run to other applications. Their idempotency keys follow from these serials, so
-// a run that a restore has set back should repeat the serials of the lost work, and give new work new ones.
-//
-// Invariant: no two messages of a run with one name have the same Count and Undo. Both follow from the recorded steps
-// alone, so that no deployment can change them.
+// Serials. They number the messages of a run to other applications. The idempotency keys follow from the serials, so a run that a
+// restore has set back should repeat the serials of the lost work, and give new work new ones.
 
 // serials has the messages of a run to other applications. A replay rebuilds it.
 type serials struct {

@@ -153,8 +153,8 @@ func (r *run) admitEarly() {
 	}
 }
 
-// This file lets a local step wait until a crash can no longer change the ids and receipts that its code may
-// pass to the outside. Package ids decides whether that is needed.
+// Waits for the log. A local step waits until a crash can no longer change the ids and receipts that its code may pass to the
+// outside. Package ids decides whether that is needed.
 
 // showRequests lets the run read the requests in the fields of a turn. Nil ends that.
 func (r *run) showRequests(fields msg.Fields) {

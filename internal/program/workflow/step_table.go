@@ -167,7 +167,7 @@ func (t *stepTable) cancel(f *Future) {
 	t.cancelled[f.step] = f
 }
 
-// letFinish notes that the cancellation of a patient run has ended the retries of an activity.
+// letFinish notes that the run's cancellation, which is cancelAfterWork, has ended the retries of an activity.
 func (t *stepTable) letFinish(f *Future) {
 	f.state = stepFinishing
 	f.awaited = true // as in cancel

@@ -11,8 +11,7 @@ import (
 )
 
 // This file lets log groups follow their load (docs/design/cluster-placement.md#placement-follows-the-load). The first node of the
-// directory makes a
-// placement, all nodes pass it on, and each takes the log groups that the placement gives it.
+// directory makes a placement, all nodes pass it on, and each takes the log groups that the placement gives it.
 
 const (
 	// ReportEvery is the time between two reports of a log group's load.
