@@ -25,8 +25,7 @@ import (
 )
 
 // cache makes the memory of a partition a cache of rows (docs/design/rows.md#memory-is-a-cache-of-rows). Batches write the rows
-// (cache_batch.go),
-// commands wait for them (cache_commands.go), and due rows wake instances (cache_wakeup.go).
+// (cache_batch.go), commands wait for them (cache_commands.go), and due rows wake instances (cache_wakeup.go).
 //
 // Invariants:
 //

@@ -8,8 +8,7 @@ import (
 )
 
 // This file keeps a backlog in the store until the executors have time for it (docs/design/overload.md#a-backlog-waits-in-the-store).
-// It decides only when
-// a turn is requested, and writes no record.
+// It decides only when a turn is requested, and writes no record.
 
 const (
 	// waitingMax bounds the instances of a kind that sleep in memory, and those that wait there for their first turn after

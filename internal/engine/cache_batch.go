@@ -13,6 +13,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file writes the changed rows of a partition in batches, and lets a compaction delete the data that is no longer needed.
+
 // saving is the part of the cache that makes batches.
 //
 // Invariants:

@@ -6,8 +6,7 @@ import (
 )
 
 // This file takes runs out of memory although there is room (docs/design/overload.md#a-backlog-waits-in-the-store). Few runs are read
-// again after their end or
-// while they sleep, so a cache of all of them would only grow with the work, and keep the collector busy.
+// again after their end or while they sleep, so a cache of all of them would only grow with the work, and keep the collector busy.
 
 const (
 	// endedMax bounds the runs of a workflow that stay in memory after their end, in all partitions.
@@ -19,7 +18,7 @@ const (
 	sleeperBytesMax = 64 << 10
 )
 
-// shelf has the ended or the sleeping runs of a workflow, in the order in which they were last written.
+// evictionList has the ended or the sleeping runs of a workflow, in the order in which they were last written.
 type evictionList struct{ chain.List[*instance] }
 
 type evictionKey struct {
@@ -27,13 +26,13 @@ type evictionKey struct {
 	ended bool
 }
 
-// shelved is the place of a run on a shelf.
+// evictionEntry is the place of a run in an eviction list.
 type evictionEntry struct {
 	on   *evictionList
 	link chain.Link[*instance]
 }
 
-// shelve notes that a run has been written, and takes the oldest ones of a full shelf out of memory.
+// listForEviction notes that a run has been written, and takes the oldest ones of a full eviction list out of memory.
 func (c *cache) listForEviction(i *instance) {
 	i.owned.leaveEvictionList()
 	switch {

@@ -15,8 +15,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/inventory"
 )
 
-// This file lets the check of all open runs skip the ended ones. It asks the index of runs once. A run that opens later
-// needs no check, because its turns execute its journal.
+// This file chooses the instances that checks read from the store: for the check of all open runs, and for the inventory of the
+// deployment check (docs/design/changing-workflows.md#the-deployment-check).
+//
+// The check of all open runs skips the ended ones. It asks the index of runs once. A run that opens later needs no check,
+// because its turns execute its journal.
 
 // openRuns is the answer of the index. It implements rows.Chooser, and leaves its page empty.
 type openRuns struct {
@@ -70,7 +73,7 @@ func (o *openRuns) refs() (refs []msg.Ref, isComplete bool) {
 	return refs, len(refs) < o.scan.Limit
 }
 
-// This file decides which rows a page of the inventory needs from the store.
+// The functions below decide which rows a page of the inventory needs from the store.
 
 // inventoryPage returns the rows that an OperationInventory will list, or nil.
 func (q request) inventoryPage() *rows.Page {
@@ -125,9 +128,8 @@ func (c *cache) loadedInventoryPage(from inventory.Cursor) *rows.Page {
 	return g
 }
 
-// This file chooses the ended runs on which a check tries the queries of a workflow
-// (docs/design/changing-workflows.md#the-deployment-check). The runs of one
-// version of the code began in one period, so the sample is spread over time, and not over the runs.
+// A sample has the ended runs on which the deployment check tries the queries of a workflow. The runs of one version of the code began
+// in one period, so the sample is spread over time, and not over the runs.
 
 // sampledRuns is the size of the sample of a workflow's runs with one status, in all partitions together. Among the
 // runs of 30 days, it has one for every 21 minutes.
@@ -335,8 +337,7 @@ func (x *unfinished) refsOf(workflow string) []msg.Ref {
 	return slices.Compact(refs)
 }
 
-// This file lists the ended runs that a check replays: first their names, and then the chosen journals
-// (docs/design/changing-workflows.md#the-deployment-check).
+// The functions below list the ended runs that the deployment check replays: first their names, and then the chosen journals.
 
 // isReplayed reports whether the code of a run has led it to a status. An operator has ended a terminated run, and
 // an erased run counts as terminated.

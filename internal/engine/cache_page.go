@@ -11,6 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file loads the pages of stored instances that lists and surveys read, and merges them with the instances in memory.
+
 // paging is the part of the cache that has the page of the first held command. No instance leaves memory meanwhile.
 type paging struct {
 	page      *rows.Page
@@ -242,8 +244,8 @@ func (c *cache) installListed(ref msg.Ref) *instance {
 	return nil
 }
 
-// This file names the large instances in memory, so that pages do not read them from the store. Memory wins over
-// those rows anyway, and one run may have hundreds of megabytes of them.
+// The cache names the large instances in memory, so that pages do not read them from the store. Memory wins over those rows anyway,
+// and one run may have hundreds of megabytes of them.
 
 // largeRows times Rows.RowBytes is the memory above which an instance is large: by default a quarter of rows.PageBytes.
 // The size of a page bounds the cost of smaller ones.

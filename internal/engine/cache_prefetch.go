@@ -7,6 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file prefetches the rows of a command, so that its step does not wait for the store.
+
 // needs loads the rows that a command will read and that memory lacks. A row that it leaves out costs a
 // blocking read, and changes no result.
 type needs struct {

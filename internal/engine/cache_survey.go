@@ -11,6 +11,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file answers surveys with the index of open work, so that they need not visit all instances.
+
 // selection has the instances that the index of open work names for a slice of a survey. It fills the page of the command.
 //
 // Invariants:

@@ -7,7 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file answers the messages of sources: see msg.ReplyTo.Receipt. Each gets exactly one reply.
+// This file answers the messages of sources, and finds the receivers of late replies. Each message of a source gets
+// exactly one reply: see msg.ReplyTo.Receipt.
 
 // wantsReceipt reports whether an input comes from a source. The outcome of a source's own task does not.
 func (in *input) wantsReceipt() bool {

@@ -9,6 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/crossing"
 )
 
+// This file finds the children of the runs that an erasure removes.
+
 // children returns the workflows that the kept runs of an id have started, sent a start to, or handed over to.
 func (e erasure) children(i *instance) (list []msg.ErasureChild) {
 	for _, f := range i.earlierRuns() {
@@ -48,7 +50,7 @@ func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild 
 		case msg.IsStartConflict(err, to):
 			starts[step] = msg.ErasureChild{}
 		case msg.IsStartConflict(err, msg.Ref{Kind: msg.WorkflowOfRemoteChild(to.Kind), Key: to.Key}):
-			starts[step].Refused = true // It stays a child, because the deputy has the input.
+			starts[step].Refused = true // It stays a child, because the remote child has the input.
 		}
 	}
 
@@ -69,7 +71,7 @@ func (e erasure) startsOf(w *msg.Workflow, journal [][]byte) []msg.ErasureChild 
 	return slices.DeleteFunc(starts, func(child msg.ErasureChild) bool { return !e.namesWorkflow(child.Ref.Kind) })
 }
 
-// remoteChildrenOf returns the deputies through which starts have gone to other applications. The step of a sent start
+// remoteChildrenOf returns the remote children through which starts have gone to other applications. The step of a sent start
 // names the workflow itself.
 func (e erasure) remoteChildrenOf(starts []msg.ErasureChild) (remoteChildren []msg.ErasureChild) {
 	for n := range e.p.config.Kinds {
@@ -87,14 +89,14 @@ func (e erasure) remoteChildrenOf(starts []msg.ErasureChild) (remoteChildren []m
 	return remoteChildren
 }
 
-// relation returns what the last end in the journal of a deputy says about its run.
+// relation returns what the last end in the journal of a remote child says about its run.
 func (i *instance) relation() (r msg.Relation) {
 	if i.kind == nil || !i.kind.IsRemoteChild() {
 		return ""
 	}
 	r = crossing.FateOf(i.journal()).Relation
 
-	// After a restart, the deputy may have joined the run that its own earlier start had begun.
+	// After a restart, the remote child may have joined the run that its own earlier start had begun.
 	if r == msg.RelationJoined && i.workflow().LineageOrZero().Earlier > 0 {
 		return ""
 	}

@@ -55,7 +55,7 @@ type owned struct {
 	ttl           *timer         // nil: not armed
 	expiry        *timer         // see earlySignals; nil: not armed
 	postponed     *timer         // see cache.postpone; nil: not armed
-	evictionEntry *evictionEntry // nil: the instance is on no shelf
+	evictionEntry *evictionEntry // nil: the instance is in no eviction list
 	used          msg.Time       // of the last turn that wrote nothing, for the TTL
 	touchedBy     msg.Index      // the record that has set touched, of an entity with a TTL; 0: none since the instance was loaded
 	asleep        bool           // the inbox is not queued yet after a start

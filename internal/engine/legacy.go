@@ -5,7 +5,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file guesses the starter of a run whose header is from an earlier release.
+// This file has code that only old data reaches. It guesses the starter of a run whose header is from an earlier release, and repeats
+// the children that an old restart has noted.
 
 // seemsFromJoiner is isFromJoiner by the callers. A parent that waits is the first one.
 func seemsFromJoiner(m *msg.Message, w *msg.Workflow) bool {
@@ -25,7 +26,7 @@ func (i *instance) seemsStartedBy(child *msg.ErasureChild) bool {
 	return !another && i.compareInput(child) == inputSame
 }
 
-// This file is frozen. It repeats the completed children that a restart before msg.FormatRules has noted in a lineage.
+// The code below is frozen. It repeats the completed children that a restart before msg.FormatRules has noted in a lineage.
 
 // addUndone passes the undone work of a lineage on to the start of a child.
 func addUndone(m *msg.Message, l *msg.Lineage) {

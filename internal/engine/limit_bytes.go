@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file bounds values and batches by bytes. A value above Limits.RecordBytesMax becomes a final
-// error where it is made. A batch ends at msg.BatchBytes, and the next one takes the rest. See
-// docs/design/engine-failures.md#large-values-and-batches.
+// This file bounds values and batches by bytes. A value above Limits.RecordBytesMax becomes a final error where it is made. A batch
+// ends at msg.BatchBytes, and the next one takes the rest. See docs/design/engine-failures.md#large-values-and-batches.
 
 // batchBytes returns the size at which the inputs of a turn, or the records of a step, are enough.
 func (p *Partition) batchBytes() int { return msg.BatchBytes(p.config.Limits.RecordBytesMax) }

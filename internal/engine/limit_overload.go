@@ -7,8 +7,7 @@ import (
 )
 
 // This file refuses calls that would miss their deadlines (docs/design/overload.md#admission-control). A refusal comes after the
-// search for an
-// earlier request, and leaves no record.
+// search for an earlier request, and leaves no record.
 
 var errOverloaded = msg.Overloaded()
 

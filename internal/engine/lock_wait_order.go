@@ -7,6 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
+// This file makes the order in which inputs wait for a lock durable.
+
 // line has the inputs that wait at a key which a run holds or has requested. They are in the queues of the key's owner
 // and of the instances that its lock covers. See docs/design/locks.md#a-place-at-a-lock-is-recorded-at-once.
 //

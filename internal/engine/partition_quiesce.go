@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// standstill holds the runs of a partition whose owner is about to give it up (docs/design/shutdown.md#the-three-phases-of-a-stop).
+// quiescence holds the runs of a partition whose owner is about to give it up (docs/design/shutdown.md#the-three-phases-of-a-stop).
 //
 // Invariants:
 //

@@ -8,8 +8,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file serves the submissions and cancellations of other applications. Such a caller names a start by its
-// idempotency key, because the id may get a later run at any time. See docs/design/calls-between-applications.md#the-called-side.
+// This file is the called side of calls between applications. It serves the submissions and cancellations of other applications, and
+// tells them how their starts have ended. Such a caller names a start by its idempotency key, because the id may get a later run at
+// any time. See docs/design/calls-between-applications.md#the-called-side.
 
 // startHashAt is the place, in the identity and in the invocation id of a remote start, of the eight bytes that they share.
 const startHashAt = 8
@@ -172,8 +173,7 @@ func (in *input) leaveFailureToSender(p *Partition, o *msg.Outcome) bool {
 	return true
 }
 
-// This file tells other applications how their starts have ended. It writes nothing.
-// See docs/design/calls-between-applications.md#the-called-side.
+// The functions below tell other applications how their starts have ended. They write nothing.
 
 // await replies with the ends of the starts that are not pending. If all are pending, a request with Wait gets an empty
 // reply when one of them may have ended. Its sender then asks again, so that the rows for that end are loaded first.

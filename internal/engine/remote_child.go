@@ -9,20 +9,21 @@ import (
 )
 
 // This file has the engine's part in the calls to other applications (docs/design/calls-between-applications.md#the-calling-side).
-// Package courier has the rest.
+// A remote child is the hidden local run that stands for a run in another application. Package courier has the rest.
 //
-// Invariant: the signals of a deputy reach no journal. Each goes on to the ferry when a turn would get it, or at once
-// if no run is open. So it follows the start and the cancellation that came before it, which the deputy's turns send.
+// Invariant: the signals of a remote child reach no journal. Each goes on to the remote outbox when a turn would get it, or at once if
+// no run is open. So it follows the start and the cancellation that came before it, which the remote child's turns send.
 
-// isRemoteChild reports whether a kind, which may be nil, is that of deputies.
+// isRemoteChild reports whether a kind, which may be nil, is that of remote children.
 func (k *kind) isRemoteChild() bool { return k != nil && k.IsRemoteChild() }
 
-// isForRemoteOutbox reports whether an input is a signal of a deputy.
+// isForRemoteOutbox reports whether an input is a signal of a remote child.
 func (in *input) isForRemoteOutbox() bool {
 	return in.mode() == msg.ModeSignal && in.target.kind.isRemoteChild()
 }
 
-// passToRemoteOutbox consumes a signal of a deputy, and sends it to the ferry of the deputy's id. The ferry replies to its sender.
+// passToRemoteOutbox consumes a signal of a remote child, and sends it to the remote outbox of that child's id.
+// The remote outbox replies to the signal's sender.
 func (in *input) passToRemoteOutbox(p *Partition) {
 	i, m := in.target, in.message
 	r := p.recordOf(i)
@@ -75,7 +76,7 @@ func stepIn(journal [][]byte, number msg.StepNumber) msg.Step {
 	return msg.Step{}
 }
 
-// wasRefused reports whether the run of an instance is that of a deputy whose start the other application has refused.
+// wasRefused reports whether the run of an instance is that of a remote child whose start the other application has refused.
 // Such a start has begun nothing there, so it must leave the id free.
 func (i *instance) wasRefused() bool {
 	w := i.workflow()
@@ -87,19 +88,19 @@ func (i *instance) wasRefused() bool {
 	return msg.IsStartConflict(w.Err, run) || !crossing.FateOf(i.journal()).IsAccepted
 }
 
-// This file ends the wait of a cancelled parent whose start has only joined a run of another application
-// (docs/design/ending-runs.md#cancellation). The other application spares the run, and says so. The ferry then sends a cancellation
-// of its own to the
-// deputy, which releases the parent as it does a joiner. The deputy stays open, because other parents may want the result.
+// The functions below end the wait of a cancelled parent whose start has only joined a run of another application
+// (docs/design/ending-runs.md#cancellation). The other application spares the run, and says so. The remote outbox then sends a
+// cancellation of its own to the remote child, which releases the parent as it does a joiner. The remote child stays open,
+// because other parents may want the result.
 
-// noteStillWaits marks the last delivery of a deputy's group if its input is the stop of a scope.
+// noteStillWaits marks the last delivery of a remote child's group if its input is the stop of a scope.
 func (g *group) noteStillWaits(in *input) {
 	if in.message.Kind == msg.MessageCancel && g.i.kind.isRemoteChild() && stillWaits(in.message) {
 		g.deliveries[len(g.deliveries)-1].Marks = msg.MarksOf(msg.RareMarks{Call: msg.CallMarks{StillWaits: true}})
 	}
 }
 
-// isSparedWait reports whether an input is such a cancellation from a ferry, and a caller is the parent that has asked
+// isSparedWait reports whether an input is such a cancellation from a remote outbox, and a caller is the parent that has asked
 // for it. After the stop of a scope the parent still wants the result.
 func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
 	i := in.target
@@ -116,19 +117,18 @@ func (s starters) isSparedWait(in *input, to msg.ReplyTo) bool {
 	})
 }
 
-// This file shows operators why a step waits for another application (docs/design/calls-between-applications.md#the-calling-side). It
-// changes nothing.
+// The functions below show operators why a step waits for another application. They change nothing.
 
-// isRemoteOutbox reports whether a kind, which may be nil, is that of ferries and lookouts.
+// isRemoteOutbox reports whether a kind, which may be nil, is that of remote outboxes and remote pollers.
 func (k *kind) isRemoteOutbox() bool { return k != nil && k.Remote != nil && !k.IsRemoteChild() }
 
-// isRemoteOutboxWithoutCode reports whether an instance has the name of a ferry of a Remote that the program lacks.
+// isRemoteOutboxWithoutCode reports whether an instance has the name of a remote outbox of a Remote that the program lacks.
 func (i *instance) isRemoteOutboxWithoutCode() bool {
 	name, isRemote := strings.CutPrefix(i.ref.Kind, msg.RemotePrefix)
 	return i.kind == nil && isRemote && !strings.Contains(name, ".") && i.workflow() == nil
 }
 
-// showAttempt describes the only activity of a ferry, lookout or deputy, and reports whether there is one. All steps
+// showAttempt describes the only activity of a remote outbox, remote poller or remote child, and reports whether there is one. All steps
 // that wait there depend on it. Its input stays out, because that may belong to another run.
 func (i *instance) showAttempt(x *msg.Pending) bool {
 	if i.live != nil && i.live.parked != nil {
@@ -154,7 +154,7 @@ func (i *instance) showAttempt(x *msg.Pending) bool {
 	return false
 }
 
-// showRemoteChild adds the reason why a deputy that is not halted does not wait for its lookout.
+// showRemoteChild adds the reason why a remote child that is not halted does not wait for its remote poller.
 func (i *instance) showRemoteChild(x *msg.Pending, w *msg.Workflow) {
 	if w.Scheduled() {
 		x.Obstacle, x.Due = msg.ObstacleTime, w.Due

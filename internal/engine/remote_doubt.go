@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file decides about the requests that may be repeats, and must not be taken for new ones.
-// See docs/design/calls-between-applications.md#requests-in-doubt.
+// This file decides about the requests between applications that may be repeats, and must not be taken for new ones: those that
+// arrive, and those that a restored run would send. See docs/design/calls-between-applications.md#requests-in-doubt.
 
 // transitMax is the longest time between the moment at which a request gets its age, and its arrival. Its sender gives
 // up the attempt after that.
@@ -68,9 +68,8 @@ func (q request) refuseInDoubt() bool {
 	return true
 }
 
-// This file parks a run from a backup before it starts work in another application under an id that a strand has generated.
-// The lost server may have started the same work under another id, which no application can recognise.
-// See docs/design/calls-between-applications.md#requests-in-doubt.
+// A run from a backup is parked before it starts work in another application under an id that a strand has generated. The lost server
+// may have started the same work under another id, which no application can recognise.
 
 // doubtfulStart returns the first such start in the outcome of the turn, or nil.
 func (g *group) doubtfulStart(o *msg.Outcome) *msg.Outgoing {

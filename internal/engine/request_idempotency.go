@@ -7,10 +7,11 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file joins messages of handlers and workflows that have an idempotency key with each other,
-// and with the requests of clients. A request is looked up when it arrives. A message is looked up when
-// it is next in its queue, where the order of all of them is decided, and is remembered in the record that
-// consumes it.
+// This file joins messages of handlers and workflows that have an idempotency key with each other, and with the requests of clients.
+// It also keeps the answer to a repeated request for longer.
+//
+// A request is looked up when it arrives. A message is looked up when it is next in its queue, where the order of all of them is
+// decided, and is remembered in the record that consumes it.
 
 // isKeyed reports whether an input is a message of a handler or workflow with an idempotency key.
 func (in *input) isKeyed() bool {

@@ -7,8 +7,8 @@ import (
 )
 
 // This file refuses a request whose target is not the one that its caller has seen
-// (docs/design/console.md#an-action-names-what-its-question-showed). Each check follows the
-// search for a repeat, because the first attempt has changed the target itself.
+// (docs/design/console.md#an-action-names-what-its-question-showed), or whose input the program cannot read. Each check of a target
+// follows the search for a repeat, because the first attempt has changed the target itself.
 
 // refuseOtherRun refuses a request that names another run than the present one, and reports whether it has.
 func (q request) refuseOtherRun() bool {

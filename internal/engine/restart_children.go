@@ -2,9 +2,11 @@ package engine
 
 import "github.com/holdfast-io/holdfast/internal/msg"
 
-// This file starts a child anew after a restart of its parent, which would otherwise attach to the
-// old outcome. The restart asks for it, has itself cancelled the child, or has sent it a verdict.
-// The first two pass on to its children, and over tail calls. They travel in headers, which are no part of a step.
+// This file decides what the start of a child does after a restart.
+//
+// A restarted parent would attach to the old outcome of its child. The child starts anew instead if the restart asks for it, has
+// itself cancelled the child, or has sent it a verdict. The first two reasons pass on to its children, and over tail calls.
+// They travel in headers, which are no part of a step.
 
 // addLineage adds to a message of a run what its child, or the target of its tail call, has to know about
 // restarts.
@@ -93,8 +95,8 @@ func cancelledBy(l msg.Lineage, m *msg.Message) msg.Lineage {
 	return l
 }
 
-// This file lets a restarted parent find its child with RejectIfOpen, if an operator has restarted that before.
-// The policy alone would do the child's work a second time. See msg.VerdictRepaired.
+// The functions below let a restarted parent find its child with RejectIfOpen, if an operator has restarted that before. The policy
+// alone would do the child's work a second time. See msg.VerdictRepaired.
 
 // markRepeat marks a start with RejectIfOpen, unless its run has a lineage only because its id was used again. A
 // restarted run may never reach its call, and the verdict must not cost a later run or pass its child.

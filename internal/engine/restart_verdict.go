@@ -11,9 +11,8 @@ import (
 )
 
 // This file carries out the decisions of a restart about the descendants of its run
-// (docs/design/restarts.md#the-plan-for-descendants). The record of
-// the restart sends the verdicts, so a crash leaves both or neither. The new run waits until all are confirmed, because
-// the start of a grandchild takes another way, and could overtake its verdict.
+// (docs/design/restarts.md#the-plan-for-descendants). The record of the restart sends the verdicts, so a crash leaves both or neither.
+// The new run waits until all are confirmed, because the start of a grandchild takes another way, and could overtake its verdict.
 
 // verdicts is the part of a partition that sends and receives verdicts.
 type verdicts struct{ p *Partition }
@@ -154,8 +153,8 @@ func (v verdicts) renew(in *input) {
 	v.p.beginRun(in)
 }
 
-// This file makes the verdicts on children that began after a restart had read their parent. The plan lacks such a
-// child, so its own partition decides whether the verdict applies. See docs/design/restarts.md#the-plan-for-descendants.
+// The code below makes the verdicts on children that began after a restart had read their parent. The plan lacks such a child, so its
+// own partition decides whether the verdict applies.
 
 // lateRepeat is the verdict on a refund that has completed during a restart, and on its descendants.
 var lateRepeat = msg.Verdict{Unread: 1, Repeats: true}

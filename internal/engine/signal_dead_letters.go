@@ -10,9 +10,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file writes the dead letters of unreceived signals, in parts. The record of a run's end has the first part. It only
-// selects the other signals, and its fold copies them to msg.LettersField. Later records take them from there, before
-// the id gets any input. So the letters are complete even if another run has replaced that one at once.
+// This file writes the dead letters of unreceived signals, and ties those of starting signals to the run that has left them.
+//
+// The letters are written in parts. The record of a run's end has the first part. It only selects the other signals, and its fold
+// copies them to msg.LettersField. Later records take them from there, before the id gets any input. So the letters are complete even
+// if another run has replaced that one at once.
+//
+// Invariants for starting signals:
+//
+//  1. The record that ends the run notes in the header how to find the letter and its signal.
+//  2. A restart delivers the signal only if its own record discards the letter. Otherwise the new run has no trace of it.
 
 // Bounds of one part. A record stalls its partition, and each letter is also a line in the log.
 const (
@@ -162,14 +169,8 @@ func (f runRecord) burySignal(signal *msg.Delivery, id msg.InvocationID) {
 	f.p.addDeadLetter(f.Record, msg.DeadLetter{ID: id, Message: *m, Reason: "the run has ended without receiving the signal"})
 }
 
-// This file ties the dead letters of starting signals to the run that has left them
-// (docs/design/starts-and-signals.md#conditional-policies). The journal or
-// msg.CarriedField still has such a signal, so a restart and a redelivery could both deliver it.
-//
-// Invariants:
-//
-//  1. The record that ends the run notes in the header how to find the letter and its signal.
-//  2. A restart delivers the signal only if its own record discards the letter. Otherwise the new run has no trace of it.
+// The functions below tie the dead letter of a starting signal to its run. The journal or msg.CarriedField still has such a signal,
+// so a restart and a redelivery could both deliver it. See docs/design/starts-and-signals.md#signals-that-were-never-received.
 
 // firstLetterID returns the id of the first dead letter that a run leaves. The index alone does not name the run,
 // because a repartition brings together runs with the same one.

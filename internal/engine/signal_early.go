@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// earlySignals makes dead letters of the signals whose run does not start (docs/design/messages.md#waiting-work).
+// earlySignals makes dead letters of the signals whose run does not start (docs/design/messages.md#signals-without-a-run).
 //
 // Invariants:
 //

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file accepts the requests of callers to runs, and answers them (docs/design/starts-and-signals.md#requests-to-a-run). A request is a
-// submitted signal whose answer stays pending until the run replies.
+// This file accepts the requests of callers to runs, and answers them (docs/design/starts-and-signals.md#requests-to-a-run). A request
+// is a submitted signal whose answer stays pending until the run replies.
 //
 // Invariants:
 //

@@ -8,9 +8,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file serves starting signals, whose handlers have StartsRun (docs/design/starts-and-signals.md#conditional-policies). All of
-// its records are those of an
-// ordinary start or tail call.
+// This file serves starting signals, whose handlers have StartsRun (docs/design/starts-and-signals.md#starting-signals). All of its
+// records are those of an ordinary start or tail call.
 //
 // Invariants:
 //

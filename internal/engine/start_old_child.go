@@ -9,8 +9,8 @@ import (
 )
 
 // This file notices a start that meets an ended child of an earlier run or pass of its sender
-// (docs/design/workflows.md#mistakes-that-park-a-run). The reply
-// says so, and the sender's code decides whether it wants the old outcome. A tail call has no code left, and is refused.
+// (docs/design/workflows.md#children-of-an-earlier-pass). The reply says so, and the sender's code decides whether it wants the old
+// outcome. A tail call has no code left, and is refused.
 
 // markLaterStart adds msg.StartMarks.OldAfter to a start without a policy, if the run is meant to do new work.
 func (f runRecord) markLaterStart(m *msg.Message) {
@@ -106,7 +106,7 @@ func (p *Partition) farStartOf(start *msg.Message) (msg.Starter, msg.Time) {
 	return burst.FarStart(start.Marks.Queue().Place)
 }
 
-// meetsOldChildOfFarSender is meetsOldChild for a start from another application, whose deputy may have expired before the run.
+// meetsOldChildOfFarSender is meetsOldChild for a start from another application, whose remote child may have expired before the run.
 func (in *input) meetsOldChildOfFarSender(p *Partition) bool {
 	m, w := in.message, in.target.workflow()
 	if w == nil || w.FarStarter == 0 || !w.Status.Ended() || m.OnConflict != msg.ConflictAttach {
@@ -116,7 +116,7 @@ func (in *input) meetsOldChildOfFarSender(p *Partition) bool {
 	return starter == w.FarStarter
 }
 
-// isOldRemoteChildOf reports whether an ending run is the deputy of a marked start of a caller, and has met such a run.
+// isOldRemoteChildOf reports whether an ending run is the remote child of a marked start of a caller, and has met such a run.
 func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
 	if !f.i.kind.isRemoteChild() || f.w.Starter != msg.StarterOf(caller) {
 		return false
@@ -143,7 +143,7 @@ func (f runRecord) isOldRemoteChildOf(caller msg.Ref) bool {
 	return marks.OldAfter < sent && sent < marks.OldBefore && !f.mayRepeatLostStart(sent, marks.OldBefore)
 }
 
-// mayRepeatLostStart reports whether the parent of a deputy may have sent a start in work that a restore or a loss of frames
+// mayRepeatLostStart reports whether the parent of a remote child may have sent a start in work that a restore or a loss of frames
 // has undone. The start has to be recent. A run or pass that has begun since may repeat a lost one, however late it calls.
 func (f runRecord) mayRepeatLostStart(sent, parentBegan msg.Time) bool {
 	rewound, repeated := f.p.checks.fields.RewoundAt(), f.w.StartedAt

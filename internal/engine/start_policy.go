@@ -8,8 +8,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
 
-// This file serves an id that has one run at a time: starts whose policy renews, and signals that need their
-// run. The answer of a start's invocation ties it to its run, which the id does not. See docs/design/starts-and-signals.md#renewing-starts.
+// This file applies the conflict policies for an id that has one run at a time. It serves starts whose policy renews, and signals that
+// need their run. The answer of a start's invocation ties it to its run, which the id does not.
+// See docs/design/starts-and-signals.md#renewing-starts.
 
 // refusalOfStart returns the error of a start that the workflow takes in no state, or nil.
 func (k *kind) refusalOfStart(policy msg.ConflictPolicy, headers []msg.Header) *msg.Error {
@@ -179,7 +180,7 @@ func (q request) otherRun(start msg.InvocationID) (own *msg.Workflow, isOther bo
 	return nil, i == nil || i.workflow() == nil || !slices.ContainsFunc(i.workflow().Callers, isCaller)
 }
 
-// This file lets RenewIfFailed look past a start that a queue has refused. Such a start is stored as a failed run, and
+// The functions below let RenewIfFailed look past a start that a queue has refused. Such a start is stored as a failed run, and
 // would otherwise hide a completed one.
 
 // standingRun returns msg.StandingRun for a start with RenewIfFailed, and nil for any other.

@@ -8,8 +8,7 @@ import (
 )
 
 // This file has the activities that run at most once: those with AtMostOnce (docs/design/activities.md#at-most-once), and those whose
-// policy
-// has one attempt (docs/design/activities.md#only-a-declared-error-is-an-answer).
+// policy has one attempt (docs/design/activities.md#only-a-declared-error-is-an-answer).
 //
 // Invariants:
 //

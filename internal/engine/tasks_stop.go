@@ -12,10 +12,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file ends the activities of a run that has stopped its work
-// (docs/design/ending-runs.md#stopping-work-before-the-compensations). Each gets an outcome
-// as soon as no function runs for it. The run bounds its wait, and then ends the others itself.
-// It also ends the activities and promises of a stopped scope (docs/design/ending-runs.md#scopes), and the activities of a cancelled run
+// This file ends the activities of a run that has stopped its work (docs/design/ending-runs.md#stopping-work-before-the-compensations).
+// Each gets an outcome as soon as no function runs for it. The run bounds its wait, and then ends the others itself. It also ends the
+// activities and promises of a stopped scope (docs/design/ending-runs.md#scopes), and the activities of a cancelled run
 // (docs/design/ending-runs.md#cancellation). The engine bounds the wait for those.
 
 // inheritedPause is the time between two looks at a closed activity that an earlier owner may still run.

@@ -31,7 +31,7 @@ type ticket struct {
 	weight int       // of its key, as in the grant. It is not stored: an inherited attempt waits for no slot
 	inUse  bool      // a runner has the attempt, and has not reported its end
 	began  msg.Time  // the function began no later than this; 0: it has not begun
-	hold   msg.Time  // of an inherited attempt, or the pause of a ferry: the permit is not released earlier
+	hold   msg.Time  // of an inherited attempt, or the pause of a remote outbox: the permit is not released earlier
 	endAt  msg.Index // of the record that deletes it, while that is written
 	timer  *timer    // of the release; of a run: of its deadline
 }

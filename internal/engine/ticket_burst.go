@@ -20,7 +20,7 @@ func (p *Partition) addBurstPlace(r *msg.Record, m *msg.Message) {
 		return
 	}
 
-	// Only the other application knows whether its workflow has a queue, and only the ferry whether a request is a start.
+	// Only the other application knows whether its workflow has a queue, and only the remote outbox whether a request is a start.
 	k := p.kinds[m.Target.Kind]
 	if k.isRemoteChild() || (m.Handler == msg.HandlerRun && k.mayDebounce()) {
 		place := burst.Place(m.Sender, p.now, p.index+1, len(r.Outbox))

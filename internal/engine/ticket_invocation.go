@@ -2,9 +2,9 @@ package engine
 
 import "github.com/holdfast-io/holdfast/internal/msg"
 
-// This file gets the permits for an invocation of a service with a limit. Only an attempt can read the limits, so it
-// ends with a claim in place of calling the service. The run then waits like any queued run, and its first turn after
-// the grant starts the next attempt. See docs/design/service-limits.md#limits-are-queues and docs/design/service-limits.md#two-limits.
+// This file gets and gives up the permits for an invocation of a service with a limit. Only an attempt can read the limits, so it ends
+// with a claim in place of calling the service. The run then waits like any queued run, and its first turn after the grant starts the
+// next attempt. See docs/design/service-limits.md#limits-are-queues and docs/design/service-limits.md#two-limits.
 
 // hasCommands reports whether the service has answered an invocation. See invoke.AttributeDeployment.
 func hasCommands(w *msg.Workflow) bool { return msg.HeaderOf(w.Attributes, "deployment") != "" }
@@ -148,8 +148,8 @@ func (i *instance) runsAttempt() bool {
 	return false
 }
 
-// This file tells the queue of a service about the invocations that the limit of their handler has accepted. Its debounce
-// and its backlog would otherwise see them only one at a time. See docs/design/service-limits.md#two-limits.
+// The functions below tell the queue of a service about the invocations that the limit of their handler has accepted. Its debounce and
+// its backlog would otherwise see them only one at a time. See docs/design/service-limits.md#two-limits.
 
 // atService returns the ticket of a handler's limit, addressed to the queue of the service.
 func (t *ticket) atService() *msg.Ticket {
@@ -184,8 +184,8 @@ func (k *ticketBook) writeRefused(r *msg.Record, t *ticket, by msg.Ref) {
 	}
 }
 
-// This file lets an invocation that waits for its service give the permit of its handler to a callee, whose caller
-// may hold the service's permit. The invocation keeps its place in both queues. See docs/design/service-limits.md#callees.
+// The functions below let an invocation that waits for its service give the permit of its handler to a callee, whose caller may hold
+// the service's permit. The invocation keeps its place in both queues. See docs/design/service-limits.md#callees.
 
 // canSpare reports whether an invocation has done no work under a permit of its handler, which may be nil.
 // It has if the service got its limit later.

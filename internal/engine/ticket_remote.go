@@ -7,9 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file moves the request of a ferry to the hidden queue of its application once an attempt has failed
-// (docs/design/calls-between-applications.md#slots-and-retries).
-// The task stays the same, so its id, its time and its last error do.
+// This file moves the request of a remote outbox to the hidden queue of its application once an attempt has failed
+// (docs/design/calls-between-applications.md#slots-and-retries). The task stays the same, so its id, its time and its last error do.
 //
 // Invariant: an attempt that may have begun under a permit leaves a trace in the log, no later than the release of that
 // permit. The trace is its outcome, or msg.ImpactPossible in the error of the task. The age of a request depends on it.
@@ -32,7 +31,7 @@ func (a activity) queuesRepeats() bool {
 	return verb == "."+msg.VerbDeliver
 }
 
-// withoutAnswer returns an error with which the engine gives the activity up. Its impact tells a ferry that it is
+// withoutAnswer returns an error with which the engine gives the activity up. Its impact tells a remote outbox that it is
 // no answer of the other application.
 func (a activity) withoutAnswer(err *msg.Error) *msg.Error {
 	if a.queuesRepeats() {
@@ -88,7 +87,7 @@ func (a activity) returnedTicket(o *msg.TaskOutcome) *ticket {
 }
 
 // recordLostAttempt records that an attempt without an outcome may have arrived. The wait for the next permit may
-// outlast this process, or take the ferry out of memory.
+// outlast this process, or take the remote outbox out of memory.
 func (a activity) recordLostAttempt() {
 	if a.Err.Impact != msg.ImpactPossible {
 		marked := a.Task
@@ -102,7 +101,7 @@ func (a activity) isRepeatFromBackup() bool {
 	return a.IsRemoteRepeat() && a.Due <= a.p.checks.fields.RewoundAt()
 }
 
-// onlyAwaitsRemotePermit reports whether the store has all of a ferry whose repeat waits in the queue. Such a ferry
+// onlyAwaitsRemotePermit reports whether the store has all of a remote outbox whose repeat waits in the queue. Such a remote outbox
 // leaves memory although there is room, because nothing reads it before its grant.
 func (i *instance) onlyAwaitsRemotePermit() bool {
 	return i.kind.isRemoteOutbox() && i.hasTickets() && !i.hasDueRow() && !i.unsaved

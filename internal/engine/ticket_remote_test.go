@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// An outage of another application leaves a ferry for each request, and those would fill the cache.
+// An outage of another application leaves a remote outbox for each request, and those would fill the cache.
 func TestOnlyARemoteOutboxLeavesMemoryAtOnceWhileItWaitsForAPermit(t *testing.T) {
 	for name, remote := range map[string]*msg.Remote{"ferry": {Name: "bank"}, "entity": nil} {
 		t.Run(name, func(t *testing.T) {

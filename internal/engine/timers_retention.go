@@ -7,14 +7,16 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file keeps present.expiry, which delays deletions after a restore, a jump of the clock or a new IdleTTL
-// (docs/design/clock.md#time-that-does-not-count).
+// This file decides how long data stays. It keeps present.expiry, which delays deletions after a restore, a jump of the clock or a new
+// IdleTTL (docs/design/clock.md#time-that-does-not-count), and which has the retention of ended runs.
 //
 // Invariants:
 //
-//  1. The first record after a change of present.expiry has it, if the format allows that. So no record that is
-//     later than a gap is durable without the gap.
+//  1. The first record after a change of present.expiry has it, if the format allows that. So no record that is later than
+//     a gap is durable without the gap.
 //  2. A change only delays deletions. Timers and due rows stay, since each looks at its time again.
+//  3. present.expiry has the retention of each workflow with runs in the partition. A start replaces only those of its program.
+//  4. No run ends under a retention that the log lacks, if the format allows that.
 
 // recordedExpiry is the durable part of present.expiry.
 type recordedExpiry struct {
@@ -121,12 +123,7 @@ func (p *present) idleSince(kind string, used msg.Time) msg.Time {
 	return used
 }
 
-// This file decides how long ended runs stay, also while their workflow has no code.
-//
-// Invariants:
-//
-//  1. present.expiry has the retention of each workflow with runs in the partition. A start replaces only those of its program.
-//  2. No run ends under a retention that the log lacks, if the format allows that; see timers_retention.go.
+// The functions below decide how long ended runs stay, also while their workflow has no code.
 
 // retentionOf returns the retention that a program gives a workflow.
 func retentionOf(k *msg.Kind, limits *Limits) msg.KindRetention {

@@ -10,8 +10,8 @@ import (
 )
 
 // This file lists and ends the requests that a run has got, and that its code has not received
-// (docs/design/starts-and-signals.md#ending-a-request-that-waits). Such an
-// item keeps the id and the time that it had in the inbox, which are those of its pending answer.
+// (docs/design/starts-and-signals.md#ending-a-request-that-waits). Such an item keeps the id and the time that it had in the inbox,
+// which are those of its pending answer.
 
 // unreceived returns the answer to such a request, or nil for any other id.
 func (x items) unreceived(id msg.InvocationID) *answers.Entry {

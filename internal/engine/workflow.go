@@ -297,7 +297,7 @@ func (g *group) requestRun() {
 	turn.HasPermit, turn.Seen = i.runTicket() != nil, i.owned.results
 	turn.OpenTasks, turn.NeededKiB = uint32(i.owned.tasks.Len()), i.live.neededKiB()
 	i.setSnapshot(&turn.State)
-	if w.Lineage != nil && i.kind.isRemoteChild() { // the start of a deputy depends on its earlier runs
+	if w.Lineage != nil && i.kind.isRemoteChild() { // the start of a remote child depends on its earlier runs
 		turn.State.Fields = field.ViewOf(i.fields)
 	}
 	if w.Unfinished {

@@ -7,8 +7,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file lets an operator give an open run another edition. A check replays the journal with the header that the
-// run would get, and only a run that fits gets it. See docs/design/changing-workflows.md#a-run-is-bound-when-it-begins.
+// This file changes the edition of an open run: when an operator asks for it, or after a deployment if the run has not begun.
+// See docs/design/changing-workflows.md#a-run-is-bound-when-it-begins.
+//
+// For an operator, a check replays the journal with the header that the run would get, and only a run that fits gets it.
 
 // setEdition serves msg.OperationSetEdition and its dry run.
 func (q request) setEdition() {
@@ -75,9 +77,8 @@ func endEditionCheck(p *Partition, t *msg.Turn, o *msg.Outcome) *msg.Error {
 	return nil
 }
 
-// This file keeps the choices of a run open until it begins: its queue, and the edition of a pass. Only a deployment
-// changes them, so a run that has had a turn in this process needs no look.
-// See docs/design/changing-workflows.md#a-run-is-bound-when-it-begins.
+// The functions below keep the choices of a run open until it begins: its queue, and the edition of a pass. Only a deployment changes
+// them, so a run that has had a turn in this process needs no look.
 
 // adoptCode gives an open run that is in no turn the choices of the present program.
 func (i *instance) adoptCode(p *Partition) {

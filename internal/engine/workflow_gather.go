@@ -129,7 +129,7 @@ func (g *group) decideDelivery(in *input, w *msg.Workflow) gathering {
 		return gatherEndGroup
 	case in.mode() == msg.ModeSignal && g.cancels(): // The signal would complete the wait that the cancellation ends.
 		return gatherEndGroup
-	case len(g.deliveries) > 0 && in.isForRemoteOutbox(): // It keeps its order with the deputy's start and cancellation.
+	case len(g.deliveries) > 0 && in.isForRemoteOutbox(): // It keeps its order with the remote child's start and cancellation.
 		return gatherEndGroup
 	}
 

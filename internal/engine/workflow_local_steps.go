@@ -9,7 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file has the engine's part in the turns that local steps divide. See docs/design/workflows.md#local-steps.
+// This file has the engine's part in the turns that local steps divide, and in the queries that wait for those turns.
+// See docs/design/workflows.md#local-steps.
 
 // chooseNext decides, before the record of a turn that a local step has ended, whether the next turn takes inputs. One that does
 // runs no local code, because its repeat after a crash could get more inputs, and then give the step another id.
@@ -141,8 +142,8 @@ func (in *input) buryReturned(p *Partition) {
 	p.buryInput(in, msg.Errorf(msg.CodeFailed, "%s", reason), reason)
 }
 
-// This file lets the last turn of a pass answer the queries that group.putsOff has kept waiting. Afterwards the
-// journal of the pass is gone, so they cannot get turns of their own.
+// The last turn of a pass answers the queries that group.putsOff has kept waiting. Afterwards the journal of the pass is gone,
+// so they cannot get turns of their own.
 
 // waitingQueries returns the queries that no undelivered input precedes, or nil.
 func (g *group) waitingQueries() *msg.WaitingQueries {

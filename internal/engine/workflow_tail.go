@@ -9,8 +9,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file carries cancellations, signals and callers over the tail call of a workflow. See
-// docs/design/starts-and-signals.md#delayed-starts.
+// This file carries cancellations, signals and callers over the tail call of a workflow.
+// See docs/design/starts-and-signals.md#tail-calls.
 
 // hopsMax bounds the runs that pass one signal on. Ended runs may name each other as their next.
 const hopsMax = 256

@@ -1,6 +1,5 @@
-// Package rows is the port between partitions and the store of their log group: sorted rows, of which
-// memory is a cache (docs/design/rows.md#memory-is-a-cache-of-rows). Package lsm implements it with Pebble, and package flat for the
-// simulator.
+// Package rows is the port between partitions and the store of their log group: sorted rows, of which memory is a cache
+// (docs/design/rows.md#memory-is-a-cache-of-rows). Package lsm implements it with Pebble, and package flat for the simulator.
 //
 // Invariants:
 //

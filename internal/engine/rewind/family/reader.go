@@ -29,7 +29,7 @@ type run struct {
 	renewable  bool // see msg.Workflow.IsRenewable
 	hidesRun   bool // it is a refused start, and its id has a msg.StandingRun
 	cancelling bool
-	cancelled  bool // its error has that code, which a deputy also gets from the other application
+	cancelled  bool // its error has that code, which a remote child also gets from the other application
 	handedOver bool
 	hidesIDs   bool // see rewind.MayHideIDs
 	hidesCalls bool // its journal is unreadable, or lacks earlier passes
