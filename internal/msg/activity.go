@@ -9,9 +9,10 @@ import (
 	"time"
 )
 
-// This file has the nouns of activities that run at most once (docs/design/activities.md#at-most-once), or on the worker of a key
-// (docs/design/workers.md#worker-keys).
-// Both need FormatRules.
+// This file has the nouns of activities: running at most once, worker keys, places, streams, time limits, and the tokens of failed steps.
+//
+// An activity that runs at most once (docs/design/activities.md#at-most-once), or on the worker of a key
+// (docs/design/workers.md#worker-keys), needs FormatRules.
 
 // Once is the state of a task whose function begins at most once. It is 0 for other tasks. The numbers are stored.
 type Once uint8
@@ -74,7 +75,7 @@ func WorkerKeyOf(key string) uint32 {
 	return max(binary.BigEndian.Uint32(sum[:]), 1)
 }
 
-// This file has the names of places (docs/design/workers.md#places). A place is a part of a pool, and its name is "pool/place".
+// A place is a part of a pool, and its name is "pool/place" (docs/design/workers.md#places).
 
 // PoolOf returns the pool of a name, which is that of a pool or of a place.
 func PoolOf(name string) string {
@@ -104,7 +105,7 @@ func (r *TaskRun) Survival() *TaskOutcome {
 	return &TaskOutcome{Target: r.Target, Name: r.Task.Name(), Attempt: r.Task.Attempt, Survived: true}
 }
 
-// This file defines the nouns with which a stream learns the end of its activity (docs/design/feeds.md#settling-a-part).
+// With the nouns below, a stream learns the end of its activity (docs/design/feeds.md#settling-a-part).
 
 // StreamSettleHandler is the handler of a stream's key that takes a Settlement.
 const StreamSettleHandler = "settle"
@@ -168,8 +169,8 @@ func DecodeSettlement(b []byte) (s Settlement, err error) {
 	return s, d.Err()
 }
 
-// This file decides when an attempt of an activity times out, and its outcome then. Nodes, workers and simulated
-// worlds bring their own timers.
+// The code below decides when an attempt of an activity times out, and its outcome then. Nodes, workers and
+// simulated worlds bring their own timers.
 
 const (
 	// NeverDue is the time that an attempt without limits may take.
@@ -241,8 +242,8 @@ func (o *TaskOutcome) CountsWhenLate() bool {
 	return o.Err == nil || (!o.Retryable && o.Err.Code != CodeCancelled)
 }
 
-// This file lets a failed step keep its Attempt.ID when a restart repeats it. All of it needs RulesDefaults.
-// See docs/design/restarts.md#force.
+// The code below lets a failed step keep its Attempt.ID when a restart repeats it. All of it needs RulesDefaults.
+// See docs/design/restarts.md#the-failed-step-keeps-its-token.
 
 // TaskToken has the parts of TaskRun.Token that differ among the tasks of an instance. The zero value means none.
 type TaskToken struct {

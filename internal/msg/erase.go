@@ -1,7 +1,7 @@
 package msg
 
-// This file defines the nouns of erasures (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure). Steps and their replies
-// travel as JSON.
+// This file defines the nouns of erasures (docs/design/encryption-and-erasure.md#the-steps-of-an-erasure).
+// Steps and their replies travel as JSON.
 
 // ErasureAction is the type of a step of an erasure.
 type ErasureAction string
@@ -36,7 +36,7 @@ type ErasureChild struct {
 	Input   Fingerprint `json:",omitzero"` // of the bytes of the input
 	Value   Fingerprint `json:",omitzero"` // of its canonical text
 	Outline Fingerprint `json:",omitzero"` // of the outline of a large input
-	Refused bool        `json:",omitzero"` // Ref is a deputy, and the id of its run was taken
+	Refused bool        `json:",omitzero"` // Ref is a remote child, and the id of its run was taken
 }
 
 // ErasureTarget selects the answers of an instance up to a record. Later ones belong to a new instance with its key.
@@ -65,11 +65,11 @@ type ErasureReply struct {
 	// LacksJournal says that Started may be incomplete: the id has no run, or a run or a round of it has lost its journal.
 	LacksJournal bool `json:",omitempty"`
 
-	Relation Relation `json:",omitempty"` // ErasureStop: of a deputy
+	Relation Relation `json:",omitempty"` // ErasureStop: of a remote child
 	Family   *Family  `json:",omitempty"` // ErasureStop, ErasureRecall: that an earlier erasure has left at the id
 }
 
-// Relation is the relation of a deputy to the run for which it stands. It is empty if that is unknown: the other
+// Relation is the relation of a remote child to the run for which it stands. It is empty if that is unknown: the other
 // application reports it only with the end of the run, and never for a sent start.
 type Relation string
 

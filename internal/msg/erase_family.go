@@ -1,20 +1,20 @@
 package msg
 
-// Family is kept by an erased id in a program with other applications, so that a later erasure can name what is left
-// there (docs/design/clock.md#time-that-does-not-count). It has ids, and no other data of the runs. It is replaced and never changed.
+// Family is kept by an erased id in a program with other applications, so that a later erasure can name what is left there
+// (docs/design/clock.md#an-erased-id-keeps-its-family). It has ids, and no other data of the runs. It is replaced and never changed.
 type Family struct {
 	Request Fingerprint `json:",omitzero"` // of the bulk erasure that has selected the id; see Survey.ErasedBy
 	Members []Member    `json:",omitzero"` // the descendants that were erased with the id
 	Partial bool        `json:",omitzero"` // the id may have had further descendants
 
-	Relation Relation `json:",omitzero"` // if the id is a deputy
+	Relation Relation `json:",omitzero"` // if the id is a remote child
 }
 
 // Member is a descendant of an erased id.
 type Member struct {
 	Ref          Ref
-	Relation     Relation `json:",omitzero"` // of a deputy
-	Refused      bool     `json:",omitzero"` // it is a deputy, and the id of its run was taken at each start
+	Relation     Relation `json:",omitzero"` // of a remote child
+	Refused      bool     `json:",omitzero"` // it is a remote child, and the id of its run was taken at each start
 	LacksJournal bool     `json:",omitzero"` // as in ErasureReply
 }
 

@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+// This file defines the reports of errors that no caller learns, and their texts on the wire.
+
 // UnheardKind is the sort of an Unheard.
 type UnheardKind uint8
 

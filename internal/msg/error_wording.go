@@ -7,9 +7,8 @@ import (
 )
 
 // This file has the errors whose words decide something, each constructor beside its predicate
-// (docs/design/code-structure.md#hidden-kinds).
-// The words are in journals, or reach clients and nodes of other releases, so they are a format: the golden texts in
-// error_wording_test.go must match for ever. A new decision gets a code in Error.Also, and no words.
+// (docs/design/code-structure.md#error-codes-and-error-texts). The words are in journals, or reach clients and nodes of other releases, so
+// they are a format: the golden texts in error_wording_test.go must match for ever. A new decision gets a code in Error.Also, and no words.
 
 // Special cases of other codes, which the system adds to Error.Also. Release 0.4.0 has only their words.
 const (

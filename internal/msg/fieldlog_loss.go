@@ -5,6 +5,8 @@ import (
 	"strconv"
 )
 
+// This file records losses of frames in the field log.
+
 // lossesSlot has two paths for each loss of frames: its time in nanoseconds, and its name after lossPrefix. It is apart
 // from restoresSlot, because a loss counts as a restore only for AtMostOnce and old children.
 // See docs/design/cluster-database.md#new-nodes-compare-the-clusters-home.

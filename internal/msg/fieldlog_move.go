@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+// This file records in the field log the moves of the data that have changed affinities.
+
 // movesSlot has a path for each move that has changed affinities: its number, a blank, and its Move in JSON.
 const movesSlot Slot = "moves"
 

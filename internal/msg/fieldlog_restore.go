@@ -2,6 +2,8 @@ package msg
 
 import "strconv"
 
+// This file records restores of the data in the field log.
+
 // restoresSlot has a path for each restore of the data: its time in nanoseconds. Replicas and transfers copy the
 // field log, so they keep it. See docs/design/activities.md#at-most-once.
 const restoresSlot Slot = "restores"

@@ -2,6 +2,8 @@ package msg
 
 import "strconv"
 
+// This file numbers the formats of stored data, and the rules for runs that come with them.
+
 // FormatQueues is the format that has tickets, time zones, plans, stored schedules, sources and sinks.
 const FormatQueues = 2
 
@@ -27,7 +29,8 @@ const FormatRules = 7
 // FormatDefaults is the format whose journals may have RulesDefaults. It includes FormatRules.
 const FormatDefaults = 8
 
-// FormatServedMin is the oldest format in which this version serves. It is the newest one of the last release.
+// FormatServedMin is the oldest format in which this version serves. It is the newest one of the last release. Older data is converted
+// to this format before it is served: see recovery.Enter.
 const FormatServedMin = FormatDefaults
 
 // FormatNewest is the newest format that this version reads. Its nodes announce it.
@@ -51,7 +54,8 @@ const (
 	RulesDefaults
 )
 
-// RulesServedMin are the rules of data that has FormatServedMin. No new turn follows older ones.
+// RulesServedMin are the rules of data that has FormatServedMin. Older data is converted to that format before it is
+// served, so no new turn follows older rules.
 const RulesServedMin = RulesDefaults
 
 // RulesNewest are the rules of data that has FormatNewest.

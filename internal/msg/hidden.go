@@ -3,8 +3,7 @@ package msg
 import "strings"
 
 // This file describes the hidden kinds, in which the server's own features keep their entities
-// (docs/design/code-structure.md#hidden-kinds).
-// The table is static, because data outlives the code that has written it.
+// (docs/design/code-structure.md#hidden-kinds). The table is static, because data outlives the code that has written it.
 
 // The stored names of feeds.
 const (

@@ -1,5 +1,7 @@
 package msg
 
+// This file has the errors of a server that is starting or stopping, or that holds its runs or its restored data.
+
 // CodeServerLeft is a further code of CodeUnavailable: the server that had the request is stopping, or is gone.
 const CodeServerLeft = "server_left"
 

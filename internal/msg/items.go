@@ -1,5 +1,7 @@
 package msg
 
+// This file reads the items of a list from an index on.
+
 // ItemSeeker is Fields that can begin a list at an index. Those of a turn can. Those of a snapshot from another node
 // can only be read from the start.
 type ItemSeeker interface {

@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// This file defines and encodes the note of a run about the signals that it has left as dead letters
-// (docs/design/starts-and-signals.md#conditional-policies).
-// From RulesDefaults on, a run has RunSignals instead.
+// This file has code that only old data reaches. It defines and encodes the note of a run about the signals that it has left as dead
+// letters (docs/design/starts-and-signals.md#signals-that-were-never-received). From RulesDefaults on, a run has RunSignals instead.
 
 // BuriedSignals ties the dead letters of a run to the starting signals that the run still has.
 type BuriedSignals struct {

@@ -48,7 +48,7 @@ type StartMarks struct {
 	OldAfter Time
 
 	// OldBefore, with OldAfter, is the beginning of the parent's run or pass, which has sent all later starts itself. Only
-	// the start of a deputy has it.
+	// the start of a remote child has it.
 	OldBefore Time
 
 	// Delay, with HasDelay, is that of an invocation which a client books at an object. It replaces the time in the
@@ -84,7 +84,7 @@ type QueueMarks struct {
 // RemoteMarks describes the work between two applications (docs/design/calls-between-applications.md#the-calling-side and
 // docs/design/calls-between-applications.md#the-called-side).
 type RemoteMarks struct {
-	// StartKey is the idempotency key of a start. A deputy sends the start with it. A cancellation from another
+	// StartKey is the idempotency key of a start. A remote child sends the start with it. A cancellation from another
 	// application stops only a run that this start owns.
 	StartKey string
 
@@ -93,8 +93,8 @@ type RemoteMarks struct {
 	Submitted bool
 
 	Restarted bool // of a start from another application: a restart there has started the child over
-	Kept      bool // of a deputy: the child outlives its parent, which may never read a refusal
-	Follows   bool // of a deputy: the parent's id has had an earlier run, as after a restart
+	Kept      bool // of a remote child: the child outlives its parent, which may never read a refusal
+	Follows   bool // of a remote child: the parent's id has had an earlier run, as after a restart
 }
 
 // LetterMarks describes a message that is a dead letter, or is to become one.

@@ -337,7 +337,7 @@ func AppendTaskHeaders(b []byte, field FieldNumber, t *Task) []byte {
 }
 
 // TaskHeader adds the current field, one of those of AppendTaskHeaders, to a task. It drops other marks, which the
-// activities of deputies have inherited in release 0.9.0, and which no code has read.
+// activities of remote children have inherited in release 0.9.0, and which no code has read.
 func (d *Decoder) TaskHeader(t *Task) {
 	switch h := d.Header(); {
 	case h.Name == headerFields:

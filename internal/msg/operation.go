@@ -2,6 +2,8 @@ package msg
 
 import "time"
 
+// This file has the properties of operations, and the preconditions and times of their requests.
+
 // Scope is the sort of target that an operation has. It decides how a node checks a request, and
 // which partitions get it.
 type Scope uint8
@@ -120,7 +122,7 @@ func (o Operation) WorksOnViews() bool { return operations[o].properties&worksOn
 // OnlyReads reports whether no request with the operation changes anything.
 func (o Operation) OnlyReads() bool { return operations[o].properties&onlyReads != 0 }
 
-// This file has the preconditions with which a request names the target that its caller has seen
+// With a precondition, a request names the target that its caller has seen
 // (docs/design/console.md#an-action-names-what-its-question-showed).
 
 // RunReplaced returns the refusal of a request that names another run than the present one.

@@ -7,15 +7,14 @@ import (
 	"time"
 )
 
-// This file has the stored names of the kinds through which an application calls another one
-// (docs/design/calls-between-applications.md#the-calling-side).
-// Package courier has their code.
+// This file has the nouns of calls between applications. It begins with the stored names of the kinds through which an application
+// calls another one (docs/design/calls-between-applications.md#the-calling-side). Package courier has their code.
 
 // RemotePrefix begins the names of those kinds, and of their activities.
 const RemotePrefix = "remote."
 
-// HandlerRequest gives a request for the other application to a ferry. It is also a signal of each deputy, which the
-// engine passes on to the ferry.
+// HandlerRequest gives a request for the other application to a remote outbox. It is also a signal of each remote child, which the
+// engine passes on to the remote outbox.
 const HandlerRequest = "request"
 
 // RemotePage is the page of the guide that errors name.
@@ -27,7 +26,7 @@ type Remote struct {
 	Kinds []string // that it serves
 }
 
-// RemoteOutboxKind returns the kind of the ferries and lookouts.
+// RemoteOutboxKind returns the kind of the remote outboxes and remote pollers.
 func (r *Remote) RemoteOutboxKind() string { return RemotePrefix + r.Name }
 
 // RemoteChildKind returns the kind of the children that stand for the runs of a workflow.
@@ -35,22 +34,22 @@ func (r *Remote) RemoteChildKind(workflow string) string {
 	return r.RemoteOutboxKind() + "." + workflow
 }
 
-// RemoteOutboxOf returns the ferry for the requests of a sender to an entity or machine.
+// RemoteOutboxOf returns the remote outbox for the requests of a sender to an entity or machine.
 func (r *Remote) RemoteOutboxOf(sender, target Ref) Ref {
 	sum := FingerprintOf("ferry", sender.Kind, sender.Key, target.Kind, target.Key)
 	return Ref{Kind: r.RemoteOutboxKind(), Key: target.Kind + "-" + hex.EncodeToString(sum[:])}
 }
 
-// RemoteOutboxOfRun returns the ferry for the id of a workflow. All senders share it, so that no signal passes a start.
+// RemoteOutboxOfRun returns the remote outbox for the id of a workflow. All senders share it, so that no signal passes a start.
 func (r *Remote) RemoteOutboxOfRun(run Ref) Ref { return r.RemoteOutboxOf(Ref{}, run) }
 
-// pollersPerLevel is the number of first lookouts of a workflow, and of those to which a full one passes waits on.
+// pollersPerLevel is the number of first remote pollers of a workflow, and of those to which a full one passes waits on.
 const pollersPerLevel = 32
 
 // RemotePollerDepthMax is the last depth of RemotePollerOf. Each takes a byte of the hash.
 const RemotePollerDepthMax = len(Fingerprint{}) - 1
 
-// RemotePollerOf returns a lookout that may wait for a run. The one of depth 0 does, unless it is full.
+// RemotePollerOf returns a remote poller that may wait for a run. The one of depth 0 does, unless it is full.
 func (r *Remote) RemotePollerOf(run Ref, depth int) Ref {
 	sum := FingerprintOf("lookout", run.Key)
 	key := []string{run.Kind, "waits"}
@@ -60,7 +59,7 @@ func (r *Remote) RemotePollerOf(run Ref, depth int) Ref {
 	return Ref{Kind: r.RemoteOutboxKind(), Key: strings.Join(key, "-")}
 }
 
-// WorkflowOfRemoteChild returns the workflow for which a kind with the name of a deputy stands. It returns any other kind as it is.
+// WorkflowOfRemoteChild returns the workflow for which a kind with the name of a remote child stands. It returns any other kind as it is.
 func WorkflowOfRemoteChild(kind string) string {
 	if rest, isRemote := strings.CutPrefix(kind, RemotePrefix); isRemote {
 		if _, workflow, isRemoteChild := strings.Cut(rest, "."); isRemoteChild {
@@ -82,7 +81,7 @@ func ClosedKind(kind string) *Error {
 	return Errorf(CodeDenied, "%s takes requests only from the code of this application: call the other application itself", kind)
 }
 
-// RestartOfRemoteChild returns the error of a restart of a deputy.
+// RestartOfRemoteChild returns the error of a restart of a remote child.
 func RestartOfRemoteChild(run Ref) *Error {
 	return Errorf(CodeDenied, "%s is only the copy of a child in another application: restart its parent with --restart-children", run)
 }
@@ -95,7 +94,7 @@ type Serial struct {
 	Heard uint32 // the checksum of the signals and promises that have led to it
 }
 
-// This file has the nouns with which a request that waits for another application makes room for others
+// With the nouns below, a request that waits for another application makes room for others
 // (docs/design/calls-between-applications.md#slots-and-retries).
 //
 //	first attempt, in a slot of its node ──no answer──▶ hidden queue ──permit──▶ attempt ──no answer──▶ pause
@@ -103,7 +102,7 @@ type Serial struct {
 
 const (
 	// RemoteSlots bounds the first attempts that a node has open at one application. Without it, a burst would let all
-	// ferries send at once.
+	// remote outboxes send at once.
 	RemoteSlots = 512
 	// RemoteSlotTime is the time for which a first attempt keeps a slot that others want, and for which it waits for one.
 	// It is far above a usual answer, and is the longest delay that waiting requests cause a new one.
@@ -112,7 +111,7 @@ const (
 	RemotePermits = 512
 )
 
-// CodeUnsent is the code of the error of a ferry's first attempt that has got no slot. No other failed attempt has it.
+// CodeUnsent is the code of the error of a remote outbox's first attempt that has got no slot. No other failed attempt has it.
 const CodeUnsent = CodeResourceExhausted
 
 // remoteQueuePrefix begins the name of the hidden queue of an application. No queue of the code has a colon in its name.
@@ -124,13 +123,13 @@ func (r *Remote) Queue() string { return remoteQueuePrefix + r.Name }
 // IsRemoteQueue reports whether a name is that of such a queue.
 func IsRemoteQueue(name string) bool { return strings.HasPrefix(name, remoteQueuePrefix) }
 
-// VerbDeliver follows the kind of the ferries and a dot, in the stored name of the activity that sends a request.
+// VerbDeliver follows the kind of the remote outboxes and a dot, in the stored name of the activity that sends a request.
 const VerbDeliver = "deliver"
 
 // IsRemoteRepeat reports whether the attempts of a task take the permits of such a queue.
 func (t *Task) IsRemoteRepeat() bool { return t.Claim != nil && IsRemoteQueue(t.Claim.Queue) }
 
-// This file defines the nouns of starts that other applications name by their idempotency keys
+// The nouns below describe starts that other applications name by their idempotency keys
 // (docs/design/calls-between-applications.md#the-called-side).
 //
 // The reply to OperationAwait has the ends in Keys and Workflows. They have no fields of their own, because each call

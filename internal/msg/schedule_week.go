@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+// This file notices a cron expression that names both seven days in a row and a day of the week.
+
 // weekDays is the number of days in a row that have each day of the week once.
 const weekDays = 7
 

@@ -6,8 +6,7 @@ import (
 )
 
 // This file defines the notes of a run about the signals that its code has not received
-// (docs/design/starts-and-signals.md#signals-that-were-never-received). They need
-// RulesDefaults, and never count requests.
+// (docs/design/starts-and-signals.md#signals-that-were-never-received). They need RulesDefaults, and never count requests.
 
 // LettersField is the name of the map with the signals that ended runs and passes have left as dead letters, if those were
 // too many for one record. Each key is the id of a letter, and each value an encoded Entry with one delivery.

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+// This file converts times and adds to them, without wrapping around.
+
 // Never is the last Time, in April 2262. It stands for all later times: no clock reaches it.
 const Never = Time(math.MaxInt64)
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 )
 
+// This file defines the items of waiting work, and the requests that list and end them.
+
 // Item describes accepted work that has not taken effect: a message in an inbox, an activity, or a run that has not begun.
 // It is not stored.
 type Item struct {

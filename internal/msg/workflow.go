@@ -239,7 +239,7 @@ type Delivery struct {
 	By         *Origin  // of a signal, a request to stop, a restart, or an outcome from outside; may be nil
 	Restart    *Restart // DeliveryRestart; nil in journals of earlier versions
 	Headers    []Header // of a start or a starting signal: the carried ones; they need FormatRules
-	Marks      Marks    // of a start: its place while the run is in a queue. Of a start or a cancellation: those that a deputy needs
+	Marks      Marks    // of a start: its place while the run is in a queue. Of a start or a cancellation: those that a remote child needs
 }
 
 // InheritedCancellation is the Name of a DeliveryCancel that an earlier run or pass has received. It is stored.

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// This file defines the facts that cancellations, restarts and erasures rely on: the starter of a run, the
-// impact of a failed step, and the steps that have failed a run. See docs/design/restarts.md#recorded-facts.
+// This file defines the facts that cancellations, restarts and erasures rely on: the starter of a run, the impact of a failed step,
+// the steps that have failed a run, and what has become of its compensations. See docs/design/restarts.md#recorded-facts.
 
 // Starter identifies the workflow id that has started a run, or the start of another application that owns it. It is a
 // hash, so that an erased id leaves no copy.
@@ -99,7 +99,7 @@ type Sought struct {
 	HasReceived bool     // the pass has received a signal or request of any name
 }
 
-// This file has the fact that a run has failed to undo its work. It needs RulesDefaults.
+// The code below records that a run has failed to undo its work. It needs RulesDefaults.
 
 // Compensations tells what has become of the compensations of the run that has ended with an error. The numbers are stored.
 type Compensations uint16

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// This file lists the values with which the runtime of workflows records its own decisions in a journal. All of them
-// are stored format: open runs replay them, so a value never changes, and neither does the behaviour that it stands for.
+// This file lists the values with which the runtime of workflows records its own decisions in a journal: marks, draws, the stops of
+// scopes, and the tags of promises. All of them are stored format: open runs replay them, so a value never changes, and neither
+// does the behaviour that it stands for.
 
 // JournalMark is a StepPatch that the runtime adds where it takes a way that an earlier release did not have.
 // A replay takes that way only if it finds the mark.
@@ -138,7 +139,7 @@ func (s *Step) PromiseTag() []byte { return s.Output.Body }
 // SetPromiseTag gives a StepPromise its stored tag.
 func (s *Step) SetPromiseTag(tag []byte) { s.Output.Body = tag }
 
-// This file defines and encodes the record of a run's ids and random numbers. See docs/design/ids.md#secrets-seeds-and-nonces.
+// The code below defines and encodes the record of a run's ids and random numbers. See docs/design/ids.md#secrets-seeds-and-nonces.
 
 // DrawKind is the type of the values of a draw. The numbers are stored.
 type DrawKind uint8
@@ -231,7 +232,7 @@ func (d *Decoder) draw() (v Draw) {
 	return v
 }
 
-// This file defines the step with which a run stops a scope. See docs/design/ending-runs.md#scopes.
+// The code below defines the step with which a run stops a scope. See docs/design/ending-runs.md#scopes.
 
 // StoppedAttemptTime bounds the wait for the attempt of a stopped activity. It is the usual timeout of a request
 // that ignores its context.
@@ -309,8 +310,8 @@ func StoppedBy(stop StepNumber) *Error {
 	return Errorf(CodeCancelled, "its scope was stopped in step %d", stop)
 }
 
-// This file has the tags that promises record. The promise's step has the tag as its output, and PromisesField as its
-// value. A promise without one has the tag of its run. See docs/design/starts-and-signals.md#signals-that-were-never-received.
+// The functions below make the tags that promises record. The promise's step has the tag as its output, and PromisesField as its
+// value. A promise without one has the tag of its run. See docs/design/ids.md#promises.
 
 // OwnTag returns the stored form of the tag that only one promise has, so that its id gives away no other one.
 // Restored is the time of the data's last restore, or 0: the lost server may have given the same step to another question.

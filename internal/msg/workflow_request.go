@@ -1,6 +1,6 @@
 package msg
 
-// This file defines the nouns of requests: signals whose senders get a reply from the run
+// This file defines the nouns of requests and queries to a run. A request is a signal whose sender gets a reply from the run
 // (docs/design/starts-and-signals.md#requests-to-a-run).
 
 // RequestsField is the name of the map with the requests that a run has got and has not answered. After the end of

@@ -6,7 +6,8 @@ import (
 	"strconv"
 )
 
-// This file names the conflict policies (docs/design/starts-and-signals.md#conditional-policies).
+// This file has the nouns of starts: the conflict policies (docs/design/starts-and-signals.md#conditional-policies), and the keys and
+// errors of starts whose policy renews.
 
 // The conditional policies start a new run only after certain ends.
 const (
@@ -87,7 +88,7 @@ func StandingRun(runs []*Workflow) *Workflow {
 	return nil
 }
 
-// This file has the nouns of starts whose policy renews (docs/design/starts-and-signals.md#renewing-starts).
+// The functions below serve starts whose policy renews (docs/design/starts-and-signals.md#renewing-starts).
 
 // StartKey returns the idempotency key of the start that precedes a request, or "" if that has none.
 func StartKey(request, key string) string {

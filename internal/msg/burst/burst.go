@@ -1,6 +1,6 @@
-// Package burst orders the starts of one sender, for a debounce. Their runs are in different partitions, so their
-// tickets reach a queue in any order. See docs/design/service-limits.md#two-limits and
-// docs/design/calls-between-applications.md#the-calling-side for the starts of another application.
+// Package burst orders the starts of one sender, for a debounce. Their runs are in different partitions, so their tickets reach a
+// queue in any order. See docs/design/service-limits.md#two-limits and docs/design/calls-between-applications.md#the-calling-side
+// for the starts of another application.
 //
 // Invariants:
 //

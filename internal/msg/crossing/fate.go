@@ -6,7 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// Fate tells how the start of one run of a deputy has ended. Its journal has that, because each End is the result of
+// Fate tells how the start of one run of a remote child has ended. Its journal has that, because each End is the result of
 // a step, and only this file reads it there. The zero value is the fate of a run without entries.
 type Fate struct {
 	IsAccepted bool         // the other application has accepted a start, even if its run has failed
@@ -14,7 +14,7 @@ type Fate struct {
 	Relation   msg.Relation // to the run in the other application, as the last end that knows it tells; may be empty
 }
 
-// FateOf returns the fate in the journal of a deputy.
+// FateOf returns the fate in the journal of a remote child.
 func FateOf(journal [][]byte) (f Fate) {
 	for _, entry := range journal {
 		f.Add(entry)
