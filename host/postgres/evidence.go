@@ -14,7 +14,7 @@ import (
 )
 
 // This file compares a server with the commits that a node has seen, and refuses an older dump
-// (docs/design/cluster-database.md#new-nodes-compare-the-clusters-home).
+// (docs/design/cluster-database.md#running-nodes-follow-on-evidence).
 
 // evidence has the last commits that a node has seen, as arguments of gapsSQL. It never changes.
 type evidence struct {

@@ -15,7 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/answer"
 )
 
-// This file finds out whether a copy of the database lacks commits that this node has seen (docs/design/cluster-database.md#notes).
+// This file finds out whether a copy of the database lacks commits that this node has seen
+// (docs/design/cluster-database.md#lost-commits).
 
 const (
 	// samplesMax bounds the remembered beats. The last minutes keep one for each sampleEvery, and older ones get sparse.

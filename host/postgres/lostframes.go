@@ -12,8 +12,7 @@ import (
 )
 
 // This file tells the next owner of a log group that it has lost frames, so that it repeats no activity with AtMostOnce
-// (docs/design/cluster-database.md#new-nodes-compare-the-clusters-home). A node ends with the first loss that it finds, so its id
-// names that loss.
+// (docs/design/cluster-database.md#lost-commits). A node ends with the first loss that it finds, so its id names that loss.
 
 var _ host.LossyLog = (*group)(nil)
 

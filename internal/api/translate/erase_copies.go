@@ -19,8 +19,8 @@ import (
 )
 
 // This file erases the copies that the server's own entities have of a target, and names what is left
-// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute). It runs before the targets are removed, so that a repeat
-// by an attribute still finds them.
+// (docs/design/encryption-and-erasure.md#copies-in-sources-schedules-and-messages). It runs before the targets are removed,
+// so that a repeat by an attribute still finds them.
 
 // ask sends a request with the deadline of the erasure.
 func (e *Eraser) ask(ctx context.Context, r *msg.Request) msg.Reply {

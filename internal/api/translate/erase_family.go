@@ -12,7 +12,7 @@ import (
 )
 
 // This file lets an erased id keep the ids of its descendants, which only its journal had. So the names of remote runs
-// outlive a lost response (docs/design/clock.md#time-that-does-not-count).
+// outlive a lost response (docs/design/clock.md#an-erased-id-keeps-its-family).
 
 const (
 	// familyBytesMax bounds the names in one family. They are in a request and in a header, with at most msg.DoubtsMax members.

@@ -16,8 +16,9 @@ import (
 // sendersMax bounds the senders that a search names, to 80 KB in each request. With more, it asks for those of all.
 const sendersMax = 4096
 
-// sentSearch names the instances that hold messages of erased runs (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
-// It searches all partitions in the order in which a message passes their parts, so one that moves meanwhile is found at its next place.
+// sentSearch names the instances that hold messages of erased runs
+// (docs/design/encryption-and-erasure.md#copies-in-sources-schedules-and-messages). It searches all partitions in the order
+// in which a message passes their parts, so one that moves meanwhile is found at its next place.
 type sentSearch struct {
 	e     *Eraser
 	runs  map[msg.Starter]msg.Ref

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// This file has what a handler needs in a server other than that of net/http (docs/design/api.md#requests-are-copied-where-they-enter).
+// This file has what a handler needs in a server other than that of net/http (docs/design/access.md#mounted-handlers).
 
 // Detached returns a handler that gives next a copy of each request, so that next may keep its strings and its
 // context. fasthttp uses the memory of both for another request as soon as a handler has returned.

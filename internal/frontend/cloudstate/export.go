@@ -8,7 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file gives the events of an entity to the topic of its event log, for sinks (docs/design/cloudstate.md#topics-of-a-broker),
+// This file gives the events of an entity to the topic of its event log, for sinks (docs/design/cloudstate.md#exports-of-an-event-log),
 // or to a source. An export is a follower without a service. It has one batch on its way, and moves with the answer.
 
 const (

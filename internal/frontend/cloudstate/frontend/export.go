@@ -17,7 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file finds the event logs that have sinks (docs/design/cloudstate.md#topics-of-a-broker) or sources. It names their
+// This file finds the event logs that have sinks (docs/design/cloudstate.md#exports-of-an-event-log) or sources. It names their
 // exports in the commits that pass, and then lists their entities for the older events. Each node does both, so none misses
 // the commits that it has passed.
 

@@ -9,7 +9,7 @@ import (
 )
 
 // This file tells the server which entities the user function has, so that the server can refuse a second function
-// that would use them by mistake (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position).
+// that would use them by mistake (docs/design/cloudstate.md#unrelated-functions-do-not-share-entities).
 
 // claim is a persistence id of the user function.
 type claim struct {

@@ -11,7 +11,7 @@ import (
 )
 
 // This file keeps two user functions of Cloudstate from sharing entities by mistake
-// (docs/design/sources-and-sinks.md#a-deleted-source-keeps-its-position). Age decides between their proxies, because the order
+// (docs/design/cloudstate.md#unrelated-functions-do-not-share-entities). Age decides between their proxies, because the order
 // of their connections differs from node to node, and after a restart.
 
 // rival is a connected process that has entities of a Hello, and none of its services for them.

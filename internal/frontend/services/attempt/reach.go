@@ -11,7 +11,7 @@ import (
 )
 
 // This file keeps an outage from using up the attempts of a trigger's invocation, which has no caller to try again.
-// See docs/design/sources-and-sinks.md#an-accepted-item-has-one-fate.
+// See docs/design/services.md#attempts-that-do-not-reach-their-handler.
 
 // reach says how far an attempt has come.
 type reach uint8

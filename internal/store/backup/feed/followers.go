@@ -9,7 +9,7 @@ import (
 )
 
 // This file lets a server that stops wait for the backups that are copying from it
-// (docs/design/engine-failures.md#limits-that-spare-accepted-work).
+// (docs/design/backups.md#backups-at-a-shutdown).
 
 const (
 	// silenceMax is the time without a request after which a target counts as gone. A follower asks ten times a
