@@ -13,8 +13,7 @@ import (
 )
 
 // This file is for the states that release 0.4.0 and earlier have stored, which have no layouts. Only such old data needs it, so a
-// newcomer can skip it. The exceptions are reading.replaces, and reportEmptied and checkMigratedEntries with their helpers, which
-// serve the migrations of any state.
+// newcomer can skip it.
 
 // The one guess about such data. An entry that is older than its state was either returned unchanged by Migrate, or has missed its
 // conversion. In the first case, Migrate returns the same entry for each of the two versions.
@@ -128,46 +127,6 @@ func (x *conversion) keepUnwritten(state any) error {
 	return nil
 }
 
-// replaces reports whether the state takes the place of the stored entries of a field.
-func (r *reading) replaces(name string) bool {
-	return slices.Contains(r.gone, name) && !slices.Contains(r.leftovers, name)
-}
-
-// hasMoved reports whether Migrate has made an entry of another map or list for each stored entry of a field. The
-// state is its result for the root. It reports false if Migrate cannot read the root without the entries.
-func (c *stateCodec) hasMoved(stored *msg.Snapshot, root []byte, name string, state any) (moved bool) {
-	with, count := c.entryCount(state), stored.Fields.Len(name)
-	if with < count {
-		return false
-	}
-	defer func() {
-		if recover() != nil {
-			moved = false
-		}
-	}()
-	without := c.newState()
-	err := c.options.Migrate(int(stored.StateVersion), withMember(root, name, []byte("null")), without)
-	return err == nil && with-c.entryCount(without) >= count
-}
-
-// entryCount returns the number of entries in the maps and lists of a state that no turn has bound.
-func (c *stateCodec) entryCount(state any) (count int) {
-	for n := range c.plan.Fields {
-		count += c.lengthOf(state, n)
-	}
-	return count
-}
-
-// lengthOf is entryCount for one map or list of the plan.
-func (c *stateCodec) lengthOf(state any, n int) (count int) {
-	field, _ := c.fieldOf(c.pointerTo(state, n))
-	field.Each(func([]byte) bool {
-		count++
-		return true
-	})
-	return count
-}
-
 // reportDamage warns of the traces that migrations by release 0.4.0 and earlier have left in a state.
 func (c *Checker) reportDamage(of msg.Ref, codec *stateCodec, stored *msg.Snapshot, r *reading) {
 	for _, name := range r.leftovers {
@@ -188,40 +147,4 @@ func (c *Checker) reportDamage(of msg.Ref, codec *stateCodec, stored *msg.Snapsh
 			}
 		}
 	}
-}
-
-// reportEmptied names the maps and lists that have stored entries, and none in the result of Migrate. It is a problem
-// if nothing shows that this is meant.
-func (c *Checker) reportEmptied(of msg.Ref, codec *stateCodec, stored *msg.Snapshot, r *reading, state any) {
-	for _, name := range entries.Names(stored.Fields) {
-		if isDropped(codec.Drops, name) || slices.Contains(r.leftovers, name) {
-			continue
-		}
-		n := slices.IndexFunc(codec.held, func(f heldField) bool { return f.name == name })
-		switch {
-		case slices.Contains(r.kept, name):
-			c.report(of, Flaw{Field: name, Doubt: true, Problem: fmt.Sprintf("Migrate leaves out field %s, which keeps its entries "+
-				"only in states from release 0.4.0 and earlier; copy the field in Migrate, or call Clear on it there", name)})
-		case n >= 0 && n < len(codec.plan.Fields) && codec.lengthOf(state, n) == 0:
-			field, _ := codec.fieldOf(codec.pointerTo(state, n))
-			if field.IsZero() && !r.replaces(name) {
-				continue // MigrateEntry converts its entries
-			}
-			meant := !field.IsZero() || codec.hasMoved(stored, r.root, name, state)
-			c.report(of, Flaw{Field: name, Doubt: meant, Problem: fmt.Sprintf("Migrate returns field %s empty, so the next update deletes "+
-				"its stored entries; copy the field in Migrate, or call Clear on it there if that is meant", name)})
-		case n < 0 && r.replaces(name) && !codec.hasMoved(stored, r.root, name, state):
-			c.report(of, Flaw{Field: name, Doubt: true, Problem: fmt.Sprintf("the result of Migrate has no field %s, so the next update deletes "+
-				"its stored entries; if that is meant, give it up with holdfast.Drops(%q)", name, name)})
-		}
-	}
-}
-
-// checkMigratedEntries returns the error with which a server of the program would refuse the entries from Migrate.
-func (c *Checker) checkMigratedEntries(codec *stateCodec, state any) error {
-	log := c.deployedLog()
-	if log == nil || !codec.mayHaveRenames(log) {
-		return nil
-	}
-	return codec.checkOwnEntries(state, log)
 }

@@ -353,3 +353,43 @@ func (c *stateCodec) recode(from, to any) (ok bool) {
 	}
 	return err == nil
 }
+
+// replaces reports whether the state takes the place of the stored entries of a field.
+func (r *reading) replaces(name string) bool {
+	return slices.Contains(r.gone, name) && !slices.Contains(r.leftovers, name)
+}
+
+// hasMoved reports whether Migrate has made an entry of another map or list for each stored entry of a field. The
+// state is its result for the root. It reports false if Migrate cannot read the root without the entries.
+func (c *stateCodec) hasMoved(stored *msg.Snapshot, root []byte, name string, state any) (moved bool) {
+	with, count := c.entryCount(state), stored.Fields.Len(name)
+	if with < count {
+		return false
+	}
+	defer func() {
+		if recover() != nil {
+			moved = false
+		}
+	}()
+	without := c.newState()
+	err := c.options.Migrate(int(stored.StateVersion), withMember(root, name, []byte("null")), without)
+	return err == nil && with-c.entryCount(without) >= count
+}
+
+// entryCount returns the number of entries in the maps and lists of a state that no turn has bound.
+func (c *stateCodec) entryCount(state any) (count int) {
+	for n := range c.plan.Fields {
+		count += c.lengthOf(state, n)
+	}
+	return count
+}
+
+// lengthOf is entryCount for one map or list of the plan.
+func (c *stateCodec) lengthOf(state any, n int) (count int) {
+	field, _ := c.fieldOf(c.pointerTo(state, n))
+	field.Each(func([]byte) bool {
+		count++
+		return true
+	})
+	return count
+}
