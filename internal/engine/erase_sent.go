@@ -11,7 +11,7 @@ import (
 )
 
 // sentSearch finds the messages that some runs have sent, and that still hold their values
-// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute).
+// (docs/design/encryption-and-erasure.md#copies-in-sources-schedules-and-messages).
 //
 // Invariants:
 //

@@ -15,7 +15,7 @@ import (
 //  1. A runner gets the consent to begin only with the record that changes msg.OnceReady to msg.OnceBegun.
 //  2. Only that runner can change it back, and only while this partition remembers its consent.
 //  3. No task with AtMostOnce from a backup gets a consent, and no later one of a run from a backup without an operator.
-//     A loss of frames counts as a restore here (docs/design/cluster-database.md#new-nodes-compare-the-clusters-home).
+//     A loss of frames counts as a restore here (docs/design/cluster-database.md#lost-commits).
 
 const (
 	// parkPause is the time between two tries to park the run of a held task, while that has a turn or is parked for another reason.

@@ -3,7 +3,7 @@ package msg
 import "encoding/json"
 
 // This file defines the search for the messages that erased runs have sent
-// (docs/design/encryption-and-erasure.md#selecting-runs-by-attribute). It travels as JSON.
+// (docs/design/encryption-and-erasure.md#copies-in-sources-schedules-and-messages). It travels as JSON.
 
 // Holding is a part of a partition that holds messages. A message only passes them in this order.
 type Holding string

@@ -9,7 +9,7 @@ import (
 
 // lossesSlot has two paths for each loss of frames: its time in nanoseconds, and its name after lossPrefix. It is apart
 // from restoresSlot, because a loss counts as a restore only for AtMostOnce and old children.
-// See docs/design/cluster-database.md#new-nodes-compare-the-clusters-home.
+// See docs/design/cluster-database.md#lost-commits.
 const lossesSlot Slot = "losses"
 
 // lossPrefix keeps a name from being read as a time.

@@ -37,7 +37,7 @@ const FormatServedMin = FormatDefaults
 const FormatNewest = FormatDefaults
 
 // FormatName returns the words for a format in an error.
-func FormatName(reader int) string { return "format " + strconv.Itoa(reader) }
+func FormatName(format int) string { return "format " + strconv.Itoa(format) }
 
 // Rules is the number of the rules for runs that a turn follows. Each entry of a journal records it, so a replay takes
 // the same way, and an open run gets newer rules with its next turn. The numbers are stored.

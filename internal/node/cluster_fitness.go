@@ -40,8 +40,8 @@ func (n *ClusterNode) setReport(cluster host.Cluster) {
 	}
 }
 
-// announceStrain tells the others when the work of this process may delay its beats, until the membership ends.
-func (n *ClusterNode) announceStrain() {
+// announceLag tells the others when the work of this process may delay its beats, until the membership ends.
+func (n *ClusterNode) announceLag() {
 	schedulerlag.Watch(n.running, func(silence time.Duration) {
 		n.mu.Lock()
 		n.judge.SetBusy(silence > watch.Silent)

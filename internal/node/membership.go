@@ -48,7 +48,7 @@ func (n *ClusterNode) enter(ctx context.Context, cluster host.Cluster, listener 
 	n.follow(&directory)
 	n.tasks.Go(n.beat)
 	n.tasks.Go(n.watchDatabase)
-	n.tasks.Go(n.announceStrain)
+	n.tasks.Go(n.announceLag)
 	n.tasks.Go(n.shareLoads)
 	n.tasks.Go(n.shareFiles)
 	n.tasks.Go(n.announceQueues)

@@ -7,7 +7,7 @@ import (
 )
 
 // This file has the one lock that a cut may keep: that of a child which holds keys of its parent. The new run takes
-// the keys over, so no sibling changes the data that the kept steps have read. See docs/design/locks.md#children-and-lent-keys.
+// the keys over, so no sibling changes the data that the kept steps have read. See docs/design/restarts.md#lent-keys.
 
 // heldSince returns the step since which the run holds keys of its parent that a new run can take over, or 0.
 func (l *Ledger) heldSince() msg.StepNumber {
@@ -38,7 +38,7 @@ func (l *Ledger) hasOpenRequest() bool {
 }
 
 // openChildHazard returns the reason for force if a restart would take borrowed keys away from an open child of the
-// run, or "". The child could not compensate, and the new run would repeat its work. See docs/design/locks.md#revoking-a-stopped-child.
+// run, or "". The child could not compensate, and the new run would repeat its work. See docs/design/restarts.md#lent-keys.
 func (l *Ledger) openChildHazard() string {
 	for _, s := range l.steps {
 		if l.borrows && s.kind == msg.StepChild && s.isOpen() {

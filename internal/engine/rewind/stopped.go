@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file judges restarts of runs that have stopped scopes. See docs/design/ending-runs.md#scopes.
+// This file judges restarts of runs that have stopped scopes. See docs/design/restarts.md#force.
 
 // addStop applies the last step of the ledger, which stops a scope.
 func (l *Ledger) addStop(stop *msg.Step) {

@@ -10,9 +10,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/fair"
 )
 
-// This file places the attempts with a worker key (docs/design/workers.md#worker-keys and
-// docs/design/workflows.md#wide-runs-hold-each-input-once). The worker of a key follows from the names of the workers alone, so
-// all nodes choose the same one.
+// This file places the attempts with a worker key (docs/design/workers.md#worker-keys). The worker of a key follows from
+// the names of the workers alone, so all nodes choose the same one.
 
 // lane has the attempts of a line that wait for one worker.
 type lane struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file has the sources of Cloudstate's event logs (docs/design/cloudstate.md#declared-views). Such a source does not read. It
+// This file has the sources of Cloudstate's event logs (docs/design/cloudstate.md#exports-of-an-event-log). Such a source does not read. It
 // has an export, whose id is that of its position, and each entity of the log sends its events and keeps its own place.
 
 // The maps of such a source, by the id of an entity.

@@ -14,7 +14,7 @@ import (
 )
 
 // This file keeps a renamed source from repeating the effects of its former name
-// (docs/design/views.md#an-index-that-changed-without-a-new-version). A source that a start creates takes nothing until its first
+// (docs/design/sources-and-sinks.md#a-source-with-a-new-name). A source that a start creates takes nothing until its first
 // activity has looked for a twin, and pauses if there is one.
 
 // codeMayRepeat is the code with which such a source refuses a delivery of a webhook that has no verdict.

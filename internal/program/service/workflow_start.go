@@ -9,7 +9,7 @@ import (
 )
 
 // This file finds and checks the signals that are declared with StartsRun, and checks the conditions and policies of starts.
-// See docs/design/starts-and-signals.md#conditional-policies.
+// See docs/design/starts-and-signals.md#starting-signals.
 
 // startingSignals returns the starting signals of a workflow.
 func (k *Kind) startingSignals() (signals []*Handler) {

@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg/codec"
 )
 
-// This file takes the events of an event log for its sinks (docs/design/cloudstate.md#topics-of-a-broker). An export begins with
+// This file takes the events of an event log for its sinks (docs/design/cloudstate.md#exports-of-an-event-log). An export begins with
 // the first sink of the log's topic, and ends with the last one. Within an export, each event is published once.
 
 // The handlers of exports.

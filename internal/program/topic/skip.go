@@ -13,7 +13,7 @@ import (
 )
 
 // This file makes a dead letter of an event that a broker or a URL does not take, and delivers it again
-// (docs/design/sources-and-sinks.md#a-refused-item-stops-only-itself).
+// (docs/design/views.md#topics).
 
 // readableBytesMax bounds the data that such a letter also has in a form for people.
 const readableBytesMax = 16 << 10

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/program/topic"
 )
 
-// This file handles the rows that a target refuses (docs/design/sources-and-sinks.md#a-refused-item-stops-only-itself).
+// This file handles the rows that a target refuses (docs/design/views.md#refused-rows).
 
 const (
 	// refusalRounds is the number of rounds after which a refused row is tried again: half a minute if nothing else changes.

@@ -3,7 +3,7 @@ package workflow
 import "github.com/holdfast-io/holdfast/internal/msg"
 
 // This file continues the runs in a backup. The lost server may have taken them further, and with other work.
-// See docs/design/changing-types.md#steps-record-their-own-fields.
+// See docs/design/ids.md#promises.
 
 // restoring is the part of a run that concerns restores.
 type restoring struct {

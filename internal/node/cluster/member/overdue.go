@@ -10,7 +10,7 @@ import (
 )
 
 // This file lets a node stand in for the one that the plan has chosen, which may beat and yet be
-// unable to open a log group (docs/design/clusters.md#readiness).
+// unable to open a log group (docs/design/cluster-placement.md#nodes-that-stand-in).
 
 const (
 	// Overdue is the time after which every node that suits a log group tries to get it.

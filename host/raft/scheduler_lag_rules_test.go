@@ -76,7 +76,7 @@ func TestFollowerThatReadsNoNoticeLosesItsConnection(t *testing.T) {
 	})
 }
 
-func TestStrainedLeaderOutlastsSilenceAndForgetsItsDelayWithItsTerm(t *testing.T) {
+func TestLaggingLeaderOutlastsSilenceAndForgetsItsDelayWithItsTerm(t *testing.T) {
 	simulateNotices(t, func(r *rig, leader, follower *Replica) {
 		leader.announce(schedulerlag.Max)
 		time.Sleep(time.Second)
@@ -117,7 +117,7 @@ func TestEndOfADelayReachesANodeWithAFullMailbox(t *testing.T) {
 }
 
 func TestLeaderReportsNoStallWithinItsPredictedDelay(t *testing.T) {
-	livetest.Strain(t)
+	livetest.Lag(t)
 	simulateNotices(t, func(r *rig, leader, _ *Replica) {
 		defer r.block(leader)()
 		time.Sleep(3 * time.Second)

@@ -12,10 +12,10 @@ import (
 
 // Goal: a node does not blame the database for a delay that it has predicted for its own process.
 
-func TestStrainExtendsTheTimeoutsOfBeatsAndCommits(t *testing.T) {
+func TestSchedulerLagExtendsTheTimeoutsOfBeatsAndCommits(t *testing.T) {
 	c := own(t, newTenant(t).url).cluster
 	beat(t, c)
-	livetest.Strain(t)
+	livetest.Lag(t)
 	usual := c.config.answerTimeout
 	defer func() { c.config.answerTimeout = usual }()
 	c.config.answerTimeout = time.Nanosecond
@@ -27,8 +27,8 @@ func TestStrainExtendsTheTimeoutsOfBeatsAndCommits(t *testing.T) {
 	}))
 }
 
-func TestStrainedLogGroupDoesNotStopForFailedLogins(t *testing.T) {
-	livetest.Strain(t)
+func TestLaggingLogGroupDoesNotStopForFailedLogins(t *testing.T) {
+	livetest.Lag(t)
 	c := &Cluster{config: Config{writerWait: writerWaitDefault}}
 	c.history.beat.Add(1)
 	s := starvation{since: time.Now().Add(-time.Hour)}
