@@ -13,7 +13,7 @@ import (
 )
 
 // This file refuses the restart of a child that is repaired through its parent. No run would get the child's result,
-// and its work would be done again by the successor that the parent's restart starts (docs/design/restarts.md#force).
+// and its work would be done again by the successor that the parent's restart starts (docs/design/restarts.md#children-with-a-generated-id).
 
 // generatedID matches the ids that may contain msg.NamingDigits of a generated one. Other runs cost no read.
 var generatedID = regexp.MustCompile(`[0-9a-f]{8}`)

@@ -2,7 +2,7 @@ package rewind
 
 import "github.com/holdfast-io/holdfast/internal/msg"
 
-// This file finds the children that are repaired through their parent. See docs/design/restarts.md#force.
+// This file finds the children that are repaired through their parent. See docs/design/restarts.md#children-with-a-generated-id.
 
 // LostChildren returns the children from which the run expects no result, because it has their failure or has ended
 // without them. The value tells whether a restart of the run gives the child another id.

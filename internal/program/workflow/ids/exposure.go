@@ -8,7 +8,7 @@ import (
 
 // This file keeps an id of NewID from the code of a local step until a crash can no longer change it. The id depends
 // on all signals and promises that the run has received, and a turn that a crash repeats may get more of them.
-// Other steps need no such care, because they follow the record of their turn. See docs/design/locks.md#revoking-a-stopped-child.
+// Other steps need no such care, because they follow the record of their turn. See docs/design/ids.md#values-depend-on-the-received-signals.
 //
 // A request is kept from local steps in the same way, until a crash or a restart can no longer undo its receipt.
 // Otherwise its caller could get msg.CodeUnhandled after an effect. The record notes the receipt itself, because
