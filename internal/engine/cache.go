@@ -25,7 +25,8 @@ import (
 )
 
 // cache makes the memory of a partition a cache of rows (docs/design/rows.md#memory-is-a-cache-of-rows). Batches write the rows
-// (cache_batch.go), commands wait for them (cache_commands.go), and due rows wake instances (cache_wakeup.go).
+// (cache_batch.go), commands wait for them (cache_commands.go), due rows wake instances (cache_wakeup.go), and idle ones leave
+// (cache_evict.go).
 //
 // Invariants:
 //
@@ -352,139 +353,6 @@ func (c *cache) tend() {
 		c.beginIndexes()
 		c.out.Batch = c.save()
 	}
-}
-
-// evict examines rows, oldest first, while the partition holds too many. It reports whether more may leave.
-func (c *cache) evict(count int) (more bool) {
-	if c.page != nil && !invariant.Mutated(invariant.EvictUnderPage) {
-		return false
-	}
-	for n := range count {
-		keep := c.keptBytes()
-		switch {
-		case c.usedBytes() <= keep:
-			return false
-		case (n%2 == 0 || c.clock.Len() == 0) && c.answers.Bytes() > min(keep, c.bytes)/4: // few answers are read again
-			evicted, changed := c.answers.Evict(c.written)
-			more = more || evicted
-			c.wanted = c.wanted || changed
-		case c.clock.Len() > 0:
-			more = c.evictInstance(c.clock.First(), keep) || more
-		}
-	}
-	return more
-}
-
-// evictInstance takes an instance out of memory, or gives it another round. It reports false if it has come no closer.
-func (c *cache) evictInstance(i *instance, keep int) bool {
-	r := i.row
-	c.clock.Remove(&r.link)
-	c.clock.Push(&r.link, i)
-	c.shed(i, keep)
-	if i.recent {
-		i.recent = false
-		return true
-	}
-	return c.dropIfIdle(i)
-}
-
-// dropIfIdle takes an instance out of memory if the store has all of it, and reports whether it has.
-func (c *cache) dropIfIdle(i *instance) bool {
-	switch r := i.row; {
-	case i.unsaved:
-		c.wanted = true
-		return false
-	case r.last > c.written && !invariant.Mutated(invariant.EvictUnsaved), !c.mayLeave(i):
-		return false
-	case r.due != 0 && r.due <= c.now, i.hasUnsavedUse(), c.lacksListing(i):
-		c.markChanged(i)
-		c.wanted = true
-		return false
-	}
-	c.noteLeaving(i)
-	c.stats.Evictions++
-	c.drop(i)
-	return true
-}
-
-// mayLeave reports whether nothing runs or waits at an instance, and nothing is due there.
-func (c *cache) mayLeave(i *instance) bool {
-	if i.live != nil && !i.live.idle() {
-		return false
-	}
-	if due := c.dueOf(i); due != 0 && (due <= c.now || c.isDueSoon(i, due)) {
-		return false
-	}
-
-	o := i.owned
-	if o == nil {
-		return true
-	}
-	for t := range o.tasks.All() {
-		if t.running || (t.timer != nil && t.timer.Due <= c.now) {
-			return false
-		}
-	}
-	return !o.asleep && !i.hasWaitingStarts()
-}
-
-// hasUnsavedUse reports whether a read has restarted the TTL of an entity since its last batch.
-func (i *instance) hasUnsavedUse() bool {
-	return i.kind != nil && i.kind.IdleTTL > 0 && i.owned != nil && i.owned.used > max(i.touched, i.row.used) &&
-		!invariant.Mutated(invariant.ForgetUse)
-}
-
-// drop takes an instance out of memory, with its timers.
-func (c *cache) drop(i *instance) {
-	if o := i.owned; o != nil {
-		c.timers.Disarm(o.ttl)
-		c.timers.Disarm(o.expiry)
-		c.timers.Disarm(o.postponed)
-		o.leaveEvictionList()
-		for r := range o.reminders.All() {
-			c.timers.Disarm(r.timer)
-		}
-		for t := range o.tasks.All() {
-			c.timers.Disarm(t.timer)
-		}
-		for a := range o.inbox.All() {
-			c.timers.Disarm(a.timer)
-			a.timer = nil
-		}
-		i.disarmTickets(c.timers)
-	}
-
-	if c.left != nil {
-		c.left[i.ref] = true
-	}
-	c.clock.Remove(&i.row.link)
-	c.bytes -= i.row.bytes
-	c.noteLarge(i, false)
-	c.instances.remove(i)
-	i.live = nil // a timer of startNextAt may still have the instance
-}
-
-// shed takes the saved entries and items of a large entity out of memory.
-func (c *cache) shed(i *instance, keep int) {
-	if i.row.bytes <= keep/4 || i.row.last > c.written || i.workflow() != nil {
-		return
-	}
-	for n, f := range i.fields {
-		if f.Rows != nil && f.Held() > 0 {
-			i.fields = append(i.fields[:0:0], i.fields...) // a turn may have the slice
-			i.view = nil
-			i.fields[n] = f.Shed(c)
-		}
-	}
-	c.resize(i)
-}
-
-// shedLarge returns a copy of a large field without its saved entries, or else the field.
-func (c *cache) shedLarge(i *instance, f *field.Field) *field.Field {
-	if f.Rows != nil && f.Held() > wholeRows*c.RowBytes && i.row.last <= c.written {
-		return f.Shed(c)
-	}
-	return f
 }
 
 // read returns a row that memory lacks. If no load has it, the loop waits for the store.

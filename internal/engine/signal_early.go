@@ -7,6 +7,7 @@ import (
 )
 
 // earlySignals makes dead letters of the signals whose run does not start (docs/design/messages.md#signals-without-a-run).
+// Until then they wait in the inbox of the ID, under the limits of any inbox.
 //
 // Invariants:
 //

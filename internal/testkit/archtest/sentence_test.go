@@ -15,14 +15,14 @@ const wordingFile = "internal/msg/error_wording.go"
 
 // sentenceReaders has the other files that may search the message of an error, with the reason.
 var sentenceReaders = map[string]string{
-	"internal/msg/error_private.go":         "finds the quoted parts of errors that have no record of them",
-	"internal/msg/error_guess.go":           "guesses the facts that journals of earlier releases lack",
+	"internal/msg/error_private.go":   "finds the quoted parts of errors that have no record of them",
+	"internal/msg/error_guess.go":     "guesses the facts that journals of earlier releases lack",
 	"internal/engine/scan/cause.go":   "hashes any text, to group failures",
 	"internal/cli/cli.go":             "advises on a text of package tls",
 	"internal/cli/output.go":          "advises on a text of package http, and rewords one for the terminal",
 	"internal/cli/explain.go":         "rewords parameters as flags, and suggests names; it decides no result",
 	"internal/msg/rollout/rollout.go": "knows the refusals of earlier releases, which have no code of their own",
-	"server/stop_activities.go":         "only the text survives each way in which an activity can wrap an error",
+	"server/stop_activities.go":       "only the text survives each way in which an activity can wrap an error",
 }
 
 // searches matches the functions of strings and the methods of regexp that look for something in a text.
