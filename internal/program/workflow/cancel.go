@@ -20,7 +20,7 @@ import (
 //  3. The context for libraries ends only when its strand has got the cancellation, because the run may still complete.
 //  4. Until then, the strand takes the cancellation neither for a timeout nor for a timer that has fired.
 
-// cancellation says whether a run was cancelled, and what that does to its waits.
+// cancellation is the state of a run's cancellation, which decides when its waits end.
 type cancellation uint8
 
 const (
