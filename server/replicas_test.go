@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/host/raft"
+	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
 	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/replica"
@@ -40,7 +41,7 @@ func TestReplicasConvertLoseTheirLeaderAndReplaceAFollower(t *testing.T) {
 		configs[i].Memory = memoryMin
 	}
 	servers := startAll(t, configs[:2])
-	servers[0].awaitAnswer("/v1/replicas", "may not know format 7") // the third has never answered
+	servers[0].awaitAnswer("/v1/replicas", "may not know "+msg.FormatName(msg.FormatServedMin)) // the third has never answered
 	servers = append(servers, startServer(t, configs[2]).waitReady())
 	depot{servers[0], depotKeys[0], soon / 2}.finishEntities()
 	awaitFiles(t, configs...)
