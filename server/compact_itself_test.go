@@ -3,10 +3,12 @@
 package server
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -99,8 +101,20 @@ func TestNewKeyLetsPlainTextAndTheOldKeyLeaveTheFiles(t *testing.T) {
 		servers[0].awaitCompacted()
 		endAll(t, servers...)
 
+		// This start finds no record of an old key, and so adds no duty. But a replica may have stopped before it
+		// has copied the note that the last duty is done, and then takes that one up again.
+		restarted := time.Now()
 		servers = start(time.Hour, "two")
-		servers[0].says("GET", "/v1/compact", "", 200, `{"pending_seconds":0}`)
+		asked := time.Now()
+		_, text := servers[0].ask("GET", "/v1/compact", "")
+		var state answer.CompactionStatus
+		if err := json.Unmarshal([]byte(text), &state); err != nil {
+			t.Fatalf("got %s: %v", text, err)
+		}
+		isOfLastStart := len(servers) > 1 && state.PendingSeconds > asked.Sub(restarted).Seconds()
+		if text != `{"pending_seconds":0}` && !isOfLastStart {
+			t.Errorf("got %s after %v, want no new duty", text, asked.Sub(restarted))
+		}
 		if got := servers[0].secret(keepSecret, "kept", ""); got < len(marker) {
 			t.Errorf("the entity with the marker has %d bytes", got)
 		}
