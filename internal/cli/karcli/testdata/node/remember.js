@@ -69,7 +69,7 @@ class Counter {
 
   // leave begins a graceful shutdown, unless the file exists, and then calls another actor.
   leave (file) {
-    if (!fs.existsSync(file)) server.close(() => process.exit(0))
+    if (!fs.existsSync(file)) shutDown()
     return actor.call(this, actor.proxy('Counter', '2'), 'count')
   }
 
@@ -95,3 +95,25 @@ if (process.env.REQUEST_TIMEOUT) {
 }
 const server = web.listen(process.env.KAR_APP_PORT, '127.0.0.1')
 if (process.env.KEEP_ALIVE) server.keepAliveTimeout = Number(process.env.KEEP_ALIVE)
+
+// Whether a request is under way on each connection.
+const connections = new Map()
+server.on('connection', socket => {
+  connections.set(socket, false)
+  socket.on('close', () => connections.delete(socket))
+})
+server.on('request', (request, response) => {
+  if (process.env.H2C) return
+  const { socket } = request
+  connections.set(socket, true)
+  response.on('finish', () => server.listening ? connections.set(socket, false) : socket.end())
+})
+
+// shutDown closes the port, and serves no further request. By itself, close would leave open a connection that has
+// not had a request yet, and the sidecar may have dialled a spare one.
+function shutDown () {
+  server.close(() => process.exit(0))
+  for (const [socket, isBusy] of connections) {
+    if (!isBusy) socket.destroy()
+  }
+}
