@@ -24,6 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/node/ingress"
 	"github.com/holdfast-io/holdfast/internal/node/share"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 )
 
 func TestStartAfterCloseReplaysNoRecords(t *testing.T) {
@@ -31,6 +32,9 @@ func TestStartAfterCloseReplaysNoRecords(t *testing.T) {
 	for n := range 100 {
 		r.must(r.do(fmt.Sprint("cell-", n%10), order{Write: fmt.Sprint(n), Send: map[string]string{fmt.Sprint("other-", n%7): "sent"}}))
 	}
+
+	// A sender records its acknowledgements after a delay, which could end just after the last checkpoint.
+	livetest.Eventually(t, "the outboxes are empty", func() bool { return r.Stats(t.Context()).Partitions.OutboxMessages == 0 })
 	r.stop()
 	r.start()
 	if got := r.Recovery(); got.Records > 0 || got.Interrupted > 0 || got.Entities != 17 || got.Checkpoints != rigPartitions {
