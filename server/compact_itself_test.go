@@ -3,12 +3,12 @@
 package server
 
 import (
-	"encoding/json"
+	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/msg/answer"
 	"github.com/holdfast-io/holdfast/internal/store/backup"
 	"github.com/holdfast-io/holdfast/internal/testkit/crashtest/database"
 	"github.com/holdfast-io/holdfast/internal/testkit/fulltest"
@@ -97,27 +97,34 @@ func TestNewKeyLetsPlainTextAndTheOldKeyLeaveTheFiles(t *testing.T) {
 		wantMarkerGone(t, marker, schema, configs...)
 		endAll(t, servers...)
 
+		log := &livetest.Buffer{}
+		for i := range configs {
+			configs[i].Logger = slog.New(slog.NewTextHandler(log, nil))
+		}
 		servers = start(soon, "one", "two")
 		servers[0].awaitCompacted()
+		awaitPurgeOnFollowers(t, log, configs)
 		endAll(t, servers...)
 
-		// This start finds no record of an old key, and so adds no duty. But a replica may have stopped before it
-		// has copied the note that the last duty is done, and then takes that one up again.
-		restarted := time.Now()
 		servers = start(time.Hour, "two")
-		asked := time.Now()
-		_, text := servers[0].ask("GET", "/v1/compact", "")
-		var state answer.CompactionStatus
-		if err := json.Unmarshal([]byte(text), &state); err != nil {
-			t.Fatalf("got %s: %v", text, err)
-		}
-		isOfLastStart := len(servers) > 1 && state.PendingSeconds > asked.Sub(restarted).Seconds()
-		if text != `{"pending_seconds":0}` && !isOfLastStart {
-			t.Errorf("got %s after %v, want no new duty", text, asked.Sub(restarted))
-		}
+		servers[0].says("GET", "/v1/compact", "", 200, `{"pending_seconds":0}`)
 		if got := servers[0].secret(keepSecret, "kept", ""); got < len(marker) {
 			t.Errorf("the entity with the marker has %d bytes", got)
 		}
 		endAll(t, servers...)
+	})
+}
+
+// awaitPurgeOnFollowers waits until each replica has the manifest that ends a purge. One that stops earlier may lead next, and
+// then repeats the purge. The leader logs the purge when it has published that manifest.
+func awaitPurgeOnFollowers(t *testing.T, log *livetest.Buffer, configs []Config) {
+	t.Helper()
+	if configs[0].Replicas == "" {
+		return
+	}
+	livetest.Eventually(t, "the leader has published the purge", func() bool { return strings.Contains(log.String(), "has left all files") })
+	livetest.Eventually(t, "all replicas have one manifest", func() bool {
+		first := manifestOfCopy(configs[0])
+		return first != "" && !slices.ContainsFunc(configs, func(c Config) bool { return manifestOfCopy(c) != first })
 	})
 }

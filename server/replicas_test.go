@@ -23,12 +23,15 @@ func (r *runningServer) replica() *replicaNode { return r.backend.(*replicaBacke
 func awaitFiles(t *testing.T, configs ...Config) {
 	t.Helper()
 	for _, c := range configs {
-		livetest.Eventually(t, "a manifest in "+c.DataDir, func() bool {
-			found, _ := filepath.Glob(filepath.Join(c.DataDir, raft.CopyName, "*", "MANIFEST"))
-			text, _ := os.ReadFile(strings.Join(found, ""))
-			return strings.Contains(string(text), "\nfile ")
-		})
+		livetest.Eventually(t, "a manifest in "+c.DataDir, func() bool { return strings.Contains(manifestOfCopy(c), "\nfile ") })
 	}
+}
+
+// manifestOfCopy returns the manifest of a replica, or "" if it has none.
+func manifestOfCopy(c Config) string {
+	found, _ := filepath.Glob(filepath.Join(c.DataDir, raft.CopyName, "*", "MANIFEST"))
+	text, _ := os.ReadFile(strings.Join(found, ""))
+	return string(text)
 }
 
 // The data is that of a release, with checkpoints and a log after them.
