@@ -24,7 +24,7 @@ import (
 // Goal: no run is so wide that it ends the process. Method: child processes under `ulimit -d`, at which the kernel
 // denies them memory. With -v the tests print the memory in use.
 //
-// The short form has fewer cases, but the same limits. Under a limit of 300 MiB, the attempts of a parked run can keep a
+// The short form has fewer cases, but the same limits. With `ulimit -d` at 300 MiB, the attempts of a run's first turn can keep a
 // shortage from ending.
 
 const (

@@ -185,7 +185,7 @@ type activities interface {
 // activityConfig returns the configuration of a node's pool, without callbacks and marks.
 func (c *Config) activityConfig(p program.Program) activity.Config {
 	return activity.Config{Program: p, RunningMax: c.ActivitiesMax, LeaveAfter: c.LeaveAfter, Now: c.Clock.Now, Clock: stepClock{c.Clock},
-		Logger: c.Logger, StopWait: c.Hold.StopWait}
+		Logger: c.Logger, StopWait: c.Hold.StopWait, CountAttempts: c.Memory.CountAttempts}
 }
 
 // newGate returns the gate of a node, or nil.

@@ -8,4 +8,6 @@ type Memory interface {
 	IsShortWith(comingBytes int64) bool
 	// IsExhausted reports whether the process is about to run out of memory. It may collect garbage.
 	IsExhausted() bool
+	// Attempts counts the attempts of activities that run in the server, and the waiting ones that are about to.
+	Attempts() (running, coming int)
 }

@@ -22,3 +22,23 @@ func (w *Watch) IsExhausted() bool {
 	s := w.Measure()
 	return s.Short && s.Used >= s.Limit.part(exhaustedPercent)
 }
+
+// CountAttempts makes a function the source of Attempts, until stop is called or another one replaces it.
+func (w *Watch) CountAttempts(count func() (running, coming int)) (stop func()) {
+	if w == nil {
+		return func() {}
+	}
+	w.attempts.Store(&count)
+	return func() { w.attempts.CompareAndSwap(&count, nil) }
+}
+
+// Attempts counts the attempts of activities that run in the server, and the waiting ones that are about to.
+func (w *Watch) Attempts() (running, coming int) {
+	if w == nil {
+		return 0, 0
+	}
+	if count := w.attempts.Load(); count != nil {
+		return (*count)()
+	}
+	return 0, 0
+}

@@ -29,3 +29,18 @@ func TestGrowingRunCountsItsComingBytesButNoGarbage(t *testing.T) {
 		}
 	})
 }
+
+func TestAttemptsAreThoseOfTheLatestPool(t *testing.T) {
+	var w Watch
+	stopOld := w.CountAttempts(func() (int, int) { return 1, 2 })
+	stopNew := w.CountAttempts(func() (int, int) { return 3, 4 })
+	stopOld()
+	if running, coming := w.Attempts(); running != 3 || coming != 4 {
+		t.Errorf("got %d and %d, want 3 and 4", running, coming)
+	}
+
+	stopNew()
+	if running, coming := w.Attempts(); running+coming != 0 {
+		t.Errorf("without a pool: got %d and %d, want none", running, coming)
+	}
+}

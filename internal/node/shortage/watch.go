@@ -60,6 +60,7 @@ type Watch struct {
 	collections atomic.Int64 // that the Watch has begun
 	growth      growth
 	bodies      bodies
+	attempts    atomic.Pointer[func() (running, coming int)] // see CountAttempts
 
 	mu        sync.Mutex
 	listeners map[*func(short bool)]struct{}

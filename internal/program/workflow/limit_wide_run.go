@@ -25,6 +25,7 @@ import (
 //  4. After a cancellation, a run may keep its width and finish its loops, unless those would end the process.
 //  5. A large run is at most a turn and a portion ahead of its log, because a measurement misses the attempts that wait for that.
 //  6. For recoveryTime after a large run is loaded, each measurement counts the attempts that have yet to begin again.
+//  7. A measurement for a shortage counts the goroutines of the queued attempts that are about to begin.
 
 // The estimated memory of the parts of a run, in the runtime, the partition and the activity pool together.
 const (
@@ -35,6 +36,7 @@ const (
 	refusalBytes = 512      // a future with its error
 	sharedBytes  = 128      // only the code's own future
 	attemptBytes = 2 << 10  // the part of stepBytes for an attempt
+	runningBytes = 10 << 10 // beside stepBytes, for the goroutine of an attempt that runs in this process
 )
 
 // The least memory that a replay takes for the parts of a run.
@@ -57,6 +59,8 @@ const (
 	// recoveryAttempts of a turn take seven seconds, in which the activities of a recovered run begin.
 	recoveryAttempts = 4
 	recoveryTime     = 7 * time.Second
+	// recoveryRunning is the number of those that may run at once, by the default of the pool.
+	recoveryRunning = 10_000
 	// largeInputBytes is the size from which an input counts beside stepBytes.
 	largeInputBytes = 256
 	// inputCopies are those in the task, in the store's batch, and in the running function.
@@ -116,7 +120,7 @@ func (w *width) beginTurn(t *msg.Turn, inputBytes int, recent *recovery) {
 
 	// Just after a start, a measurement misses the attempts that the node has yet to queue. Each start would add steps.
 	if t.Previous == 0 && t.Attempt <= recoveryAttempts {
-		recent.note(attemptBytes*w.openTasks+inputBytes/inputCopies, t.Now)
+		recent.note(attemptBytes*w.openTasks+runningBytes*min(w.openTasks, recoveryRunning)+inputBytes/inputCopies, t.Now)
 	}
 	w.recovering = recent.largest.Load().bytesAt(t.Now)
 }
@@ -238,6 +242,8 @@ func (r *run) checkMemory() {
 		r.writer.Outcome().Widens = true
 	}
 
+	bytes += runningBytes * w.countAttempts(memory)
+
 	// The estimate drops the steps that a cancellation has stopped, although the code keeps their futures.
 	isWide := w.shared != nil || int64(bytes+w.refusedBytes) > limit/2
 	if !isWide || !r.lacksMemory(memory) {
@@ -249,10 +255,26 @@ func (r *run) checkMemory() {
 	r.fail(&tooWide{steps: steps + sent, strands: strands, cancelled: r.isCancelled(), neededKiB: uint32(needed >> 10)})
 }
 
+// countAttempts returns the most attempts of the run that have a goroutine, or are about to get one.
+func (w *width) countAttempts(memory program.Memory) int {
+	if w.recovering > 0 { // the pool may not have them yet
+		return min(w.openTasks, recoveryRunning)
+	}
+	running, coming := memory.Attempts()
+	return min(w.openTasks, running+coming)
+}
+
 // stillLacksMemory reports whether the repeat of a turn would be given up again. Its replay could begin a shortage for nothing.
 func (r *Runtime) stillLacksMemory(t *msg.Turn) bool {
 	memory := r.memory.Load()
-	return memory != nil && !t.Workflow.Cancelling && (*memory).IsShortWith(int64(t.NeededKiB)<<10)
+	return memory != nil && !t.Workflow.Cancelling && isShortWith(*memory, int64(t.NeededKiB)<<10)
+}
+
+// isShortWith reports whether memory is short, or will be with some more bytes and the attempts that are about to begin.
+// A run can open steps far faster than those get their goroutines.
+func isShortWith(memory program.Memory, bytes int64) bool {
+	_, coming := memory.Attempts()
+	return memory.IsShortWith(bytes + runningBytes*int64(coming))
 }
 
 // lacksMemory measures the memory, and reports whether the run cannot grow until its next check.
@@ -264,7 +286,7 @@ func (r *run) lacksMemory(memory program.Memory) bool {
 
 	// Parking frees the futures of steps, but not their inputs. Without a margin, those would keep a later shortage from ending.
 	margin := min(r.work.inputBytes, marginPortions*w.portion)
-	return memory.IsShortWith(int64(w.added + w.recovering + w.portion + margin))
+	return isShortWith(memory, int64(w.added+w.recovering+w.portion+margin))
 }
 
 // noteCancellation notes the width of a run whose cancellation is about to end its steps.

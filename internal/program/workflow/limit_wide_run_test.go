@@ -25,6 +25,7 @@ import (
 type fakeMemory struct {
 	short, exhausted bool
 	measurements     int
+	running, coming  int
 }
 
 func (*fakeMemory) LimitBytes() int64 { return 16 << 20 }
@@ -35,6 +36,8 @@ func (m *fakeMemory) IsShortWith(int64) bool {
 }
 
 func (m *fakeMemory) IsExhausted() bool { return m.exhausted }
+
+func (m *fakeMemory) Attempts() (running, coming int) { return m.running, m.coming }
 
 // fanOut returns a workflow that starts some parts, and then awaits all of them.
 func fanOut(count int, start func(*workflow.Context) *workflow.Future) function {
@@ -594,6 +597,49 @@ type roomyMemory struct {
 }
 
 func (m *roomyMemory) IsShortWith(comingBytes int64) bool { return comingBytes > m.roomBytes }
+
+func TestAttemptsCountTowardsTheWidthOfTheirRunBeforeTheyBegin(t *testing.T) {
+	// The 1,500 steps alone are not wide. The room is enough for the steps of a turn, but not for 600 goroutines too.
+	for name, c := range map[string]struct {
+		running, coming, own int
+		roomBytes            int64
+		isLoaded, wantParked bool
+	}{
+		"not queued after a start":   {own: 600, roomBytes: 5 << 20, isLoaded: true, wantParked: true},
+		"about to begin":             {coming: 600, own: 600, roomBytes: 5 << 20, wantParked: true},
+		"running, and thus measured": {running: 600, own: 600, roomBytes: 5 << 20},
+		"running in a full memory":   {running: 600, own: 600, wantParked: true},
+		"held back by a limit":       {running: 10, own: 600},
+		"of other runs":              {running: 600, coming: 600},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := serve(t, fanOut(1500, startActivity))
+			s.runtime.WatchMemory(&roomyMemory{fakeMemory{running: c.running, coming: c.coming}, c.roomBytes})
+			e := s.engine()
+			e.BytesMax = 256 << 10
+			i := e.Start("w", "1", "")
+			e.Deliver(i, 1)
+
+			if e.Program = (withOpenTasks{e.Program, uint32(c.own)}); c.isLoaded {
+				e.Program = &restarted{Program: e.Program}
+			}
+			if finishTurns(e, i); (i.Parked != "") != c.wantParked {
+				t.Errorf("got %q at %d activities, want it parked: %v", i.Parked, len(i.Tasks), c.wantParked)
+			}
+		})
+	}
+}
+
+// withOpenTasks tells a program in each turn that a number of its activities are open.
+type withOpenTasks struct {
+	program.Program
+	count uint32
+}
+
+func (p withOpenTasks) Turn(ctx context.Context, t *msg.Turn) *msg.Outcome {
+	t.OpenTasks = p.count
+	return p.Program.Turn(ctx, t)
+}
 
 // restarted gives a program its next turn as a new process would.
 type restarted struct {
