@@ -77,7 +77,7 @@ func TestSavedScriptsKeepThePromisesOfTheGuide(t *testing.T) {
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		t.Run(name, func(t *testing.T) {
-			if reason := openFaultOf(name); reason != "" && !*with {
+			if reason := openFaults.ReasonFor(name); reason != "" && !*with {
 				t.Skipf("it shows an open fault: %s", reason)
 			}
 			text, err := os.ReadFile(path)
@@ -95,17 +95,6 @@ func TestSavedScriptsKeepThePromisesOfTheGuide(t *testing.T) {
 	}
 }
 
-func excluded(t *testing.T, family string) []string {
-	features := strings.Split(*without, ",")
-	for _, fault := range openFaults {
-		if fault.family == family && !*with {
-			t.Logf("without %v, because of an open fault: %s", fault.features, fault.reason)
-			features = append(features, fault.features...)
-		}
-	}
-	return features
-}
-
 // finding is a shrunken failure.
 type finding struct {
 	law      string
@@ -119,7 +108,11 @@ func (f finding) covers(law string, features []string) bool {
 
 func search(t *testing.T, family string, seed uint64, count int) (calls fates) {
 	t.Logf("%d cases from the seed %d", count, seed)
-	lacking := excluded(t, family)
+	lacking := strings.Split(*without, ",")
+	if !*with {
+		lacking = append(lacking, openFaults.Excluded(family, t.Logf)...)
+	}
+
 	var findings []finding
 	undecided := 0
 	failures, shrunken := map[string]int{}, map[string]int{}

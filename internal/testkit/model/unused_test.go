@@ -162,6 +162,7 @@ func TestJudgesImportNothingOfHoldfast(t *testing.T) {
 		"runs/cancellation_test.go", "runs/contract_test.go", "runs/doubt_test.go", "runs/mistake_test.go", "runs/status_test.go",
 		"runs/creation_test.go", "runs/crowd_test.go", "runs/overlap_test.go", "runs/rename_test.go", "runs/revival_test.go",
 		"runs/question_test.go", "runs/removal_test.go",
+		"runs/saga_app_test.go", "runs/saga_customer_test.go", "runs/saga_legs_test.go", "runs/saga_shop_test.go",
 	}
 	for _, path := range paths {
 		if slices.Contains(drivers, filepath.ToSlash(path)) { // they run the cases, and judge nothing

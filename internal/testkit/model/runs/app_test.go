@@ -24,6 +24,7 @@ type task struct {
 	Line   int
 	Path   string // distinguishes the runs of one line
 	Second bool   // this is the second pass
+	Token  string // of the effect of a leg; may be empty
 }
 
 const year = 365 * 24 * time.Hour
@@ -66,18 +67,20 @@ func (p *program) app() *holdfast.App {
 	if p.root.Op == script.Carriers {
 		carried = append(carried, holdfast.Carry("tenant"))
 	}
-	return holdfast.NewApp("runs", carried, p.passParts(), p.repairParts(),
+	fleeting := p.root.Time("fleeting")
+	brief := p.root.Time("brief")
+	return holdfast.NewApp("runs", carried, p.passParts(), p.repairParts(), p.sagaParts(),
 		vault.Options(holdfast.EntityOptions[int]{}),
 		work.Handle(p.attempt, p.bindingOptions()...),
-		plainFlow.Handle(p.run),
-		lockedFlow.Handle(p.run).Locks(ownKey),
-		plainLoop.Handle(p.pass),
-		lockedLoop.Handle(p.pass).Locks(ownKey),
+		plainFlow.Handle(p.run).Retain(fleeting),
+		lockedFlow.Handle(p.run).Retain(fleeting).Locks(ownKey),
+		plainLoop.Handle(p.pass).Retain(fleeting),
+		lockedLoop.Handle(p.pass).Retain(fleeting).Locks(ownKey),
 		parentFlow.Handle(func(ctx flow, in task) (task, error) { return workflowOf(p.root).Call(ctx, "inner", in) }),
 		emptyFlow.Handle(func(_ flow, in task) (task, error) { return in, nil }),
-		agent.Handle(p.relay),
-		payment.Handle(p.collect),
-		singlePayment.Handle(p.collect).Tombstones())
+		agent.Handle(p.relay).Retain(brief),
+		payment.Handle(p.collect).Retain(brief),
+		singlePayment.Handle(p.collect).Retain(brief).Tombstones())
 }
 
 func (p *program) attempt(ctx context.Context, r request) (task, error) {
@@ -107,6 +110,9 @@ func (p *program) pass(ctx flow, state *task) (bool, error) {
 func (p *program) function(ctx flow, in task) error {
 	n := p.lines[in.Line]
 	p.runs.Store(ctx.ID(), workflowOf(n))
+	if n == p.root {
+		p.desk.noteOrder(in.Path)
+	}
 	s := &strand{program: p, path: in.Path}
 	if in.Second {
 		if !n.Has("twice") {
@@ -122,6 +128,9 @@ func (p *program) function(ctx flow, in task) error {
 	}
 	if n.Has("limited") {
 		ctx, _ = ctx.WithTimeout(year)
+	}
+	if n.Has("limit") {
+		ctx, _ = ctx.WithTimeout(n.Time("limit"))
 	}
 	// Without this sleep, a child's first attempt would race with a parent that ends at once.
 	if n.Has("for") {

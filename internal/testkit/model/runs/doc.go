@@ -20,6 +20,19 @@
 //	Actions  crash and stop, when n more attempts have begun (late, lasts); restart (from, failed, force, children, pause;
 //	         answer: about completed children; upwards: failed inner orders first; crashes: the server, right afterwards)
 //
+// The root of sagas is an order. It can have those statements, and these. Its customers and its operator act in the order of their lines:
+//
+//	Root       limit (a timeout), far (accounts and contractors are remote), brief and fleeting (the Retain of children, and of orders)
+//	Legs       charge (an activity under a token; declined and stuck: it, or its refund, is refused until an action has mend; lossy;
+//	           steps); wire (AtMostOnce, or else a cheque; timeout); withdraw (an update at a locked account; event; raced: against
+//	           a timer); mail (n of them, behind a limiter); debit (through ClientFrom, refunded as a prepay is); approval (promises;
+//	           reminds); consent (a signal)
+//	Children   subcontract (fixed: its ID; passes: the order makes the token), transfer (an update hands over to it) and deliver (the
+//	           last leg). Each has raced, hands_over (to a new ID) and awaits (an approval), and the first two wires and lingers
+//	Customers  order and rush (n at once), whose policy is "is"; retry (with RenewIfFailed); repeat (the nth start, with its key);
+//	           sign (the consent, with a delay); cancel. They give each other approval while the operator waits for an end
+//	Operator   bulk (a restart), suspend, wait, restore (lasts: from the backup to the loss); crash and stop (there: of the bank)
+//
 // The family of deployments has only actions:
 //
 //	Changes   add and remove (a field of an input), recase (the input), retag (the state), alias (an update and a signal)
@@ -90,5 +103,6 @@
 // Invariants:
 //
 //  1. Programs and the operator use only the public API.
-//  2. A law has no exceptions: its conditions are in the generator. It sees only the partner's records and the run's status.
+//  2. A law has no exceptions: its conditions are in the generator. It sees only what a user would see.
+//  3. A feature is left out only by the list openFaults, which the test logs.
 package runs

@@ -11,8 +11,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -312,17 +310,7 @@ func (x *trader) serveOthers(lasts time.Duration) {
 
 // restore backs the shop up, loses it after a time, and starts it on the backup. The operator activates that later.
 func (x *trader) restore(after time.Duration) {
-	backup := x.t.TempDir()
-	x.shutDown()
-	x.must(os.CopyFS(backup, os.DirFS(x.dir)))
-	x.openShop()
-	pass(after)
-	x.shutDown()
-
-	pass(time.Second)
-	x.must(os.WriteFile(filepath.Join(backup, "RESTORED"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
-	x.must(os.WriteFile(filepath.Join(backup, "HELD"), nil, 0o600))
-	x.dir = backup
+	x.dir = x.loseAfterBackup(x.dir, after, x.openShop)
 	x.isRestored.Store(true)
 	x.partner.note(record{event: restored})
 	x.openShop()
@@ -355,13 +343,4 @@ func (x *trader) endRequests(as event, selects func(code string) bool) (found bo
 		}
 	}
 	return found
-}
-
-func (s *site) operate(method, path string) []byte {
-	w := httptest.NewRecorder()
-	livetest.Direct(s.server.Handler()).ServeHTTP(w, httptest.NewRequestWithContext(s.t.Context(), method, "http://localhost"+path, http.NoBody))
-	if w.Code >= http.StatusMultipleChoices {
-		s.must(fmt.Errorf("%s %s: %d %s", method, path, w.Code, w.Body))
-	}
-	return w.Body.Bytes()
 }

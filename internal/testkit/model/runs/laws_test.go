@@ -17,7 +17,6 @@ const (
 	lawWrapping   = "1: wrapping changes neither status nor effects"
 	lawCrash      = "2: a crash repeats no work whose result was used"
 	lawStop       = "2: a graceful stop gives the result of a crash"
-	lawBooks      = "3: the books of a saga balance"
 	lawLosers     = "4: a loser delays the end by a minute at most"
 	lawSleep      = "5: no sleep is short"
 	lawDeadline   = "5: no attempt begins after its deadline"
@@ -64,6 +63,8 @@ var laws = []law{
 	{lawCrash, script.Outages, judgeRepeats},
 	{lawStop, script.Outages, judgeStops},
 	{lawBooks, script.Sagas, judgeBooks},
+	{lawAnswers, script.Sagas, judgeAnswers},
+	{lawEnds, script.Sagas, judgeEnds},
 	{lawForce, script.Sagas, judgeCharges},
 	{lawLosers, script.Races, judgeLosers},
 	{lawSleep, script.Clocks, judgeSleeps},
@@ -180,37 +181,6 @@ func judgeStops(t *trial) error {
 		return fmt.Errorf("stopped: %s with %v; killed: %s with %v", t.status, got, killed.status, want)
 	}
 	return nil
-}
-
-func judgeBooks(t *trial) error {
-	want, ended := map[string]int{"completed": 1, "failed": 0}[t.status]
-	if !ended {
-		return fmt.Errorf("the order is %s", t.status)
-	}
-	books := t.books()
-	for _, n := range t.root.All() {
-		if got := books[itemOf(n)]; (n.Op == "pay" || n.Op == "prepay") && got != want {
-			return fmt.Errorf("the order has %s, and %s is paid %d times", t.status, itemOf(n), got)
-		}
-	}
-	return nil
-}
-
-// books returns the payments of each item. The partner honours idempotency keys, and refunds only money that it has.
-func (h history) books() map[string]int {
-	books := map[string]int{}
-	seen := map[string]bool{}
-	for _, r := range h.records {
-		switch {
-		case seen[r.id]:
-		case r.event == charged:
-			books[r.Key]++
-		case r.event == refunded && books[r.Key] > 0:
-			books[r.Key]--
-		}
-		seen[r.id] = true
-	}
-	return books
 }
 
 // judgeLosers compares the end with that in a world where each loser succeeds just after it has lost.

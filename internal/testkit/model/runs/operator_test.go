@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -60,14 +59,11 @@ func operate(s *site) history {
 			if !s.root.Has("calm") {
 				o.interrupt(n)
 			}
-		case "restart", "repair":
+		case "repair":
 			o.restart(n)
 		}
 	}
 	status := o.settle()
-	if status.Status == "failed" {
-		o.refundPrepayments()
-	}
 	return history{records: o.partner.recorded(), status: status.Status, err: status.Error, endedAt: status.EndedAt}
 }
 
@@ -113,16 +109,13 @@ func (o *operator) interrupt(n *script.Node) {
 	o.start(o.app)
 }
 
-// restart restarts the first run if it fails, perhaps after its failed descendants.
+// restart restarts the first run if it fails.
 func (o *operator) restart(n *script.Node) {
 	if o.settle().Status != "failed" {
 		return
 	}
 	if n.Has("mend") {
 		o.partner.mended.Store(true)
-	}
-	if n.Has("upwards") {
-		o.restartInner(n, o.root, firstID)
 	}
 	o.restartRun(n, o.first, firstID)
 }
@@ -174,18 +167,10 @@ func forces(n *script.Node, options holdfast.RestartOptions, refusal error) bool
 
 // answer is true to the program: a failed order refunds each payment, and no prepayment.
 func (o *operator) answer() holdfast.CompletedChildren {
-	if slices.Contains(o.root.Features(), "prepay") {
+	if o.root.Contains("prepay", "debit") {
 		return holdfast.KeepCompleted
 	}
 	return holdfast.RepeatCompleted
-}
-
-func (o *operator) refundPrepayments() {
-	for _, n := range o.root.All() {
-		if n.Op == "prepay" {
-			o.partner.note(record{event: refunded, request: refundOf(n), id: "by hand for " + itemOf(n)})
-		}
-	}
 }
 
 // settle waits until nothing can happen any more, and returns the status of the first run.
@@ -204,7 +189,7 @@ func (o *operator) settle() holdfast.WorkflowStatus {
 func (o *operator) hasLiveRuns() (open bool) {
 	for id, w := range o.runs.Range {
 		status, err := w.(workflow).Status(o.client, id.(string))
-		if errors.Is(err, holdfast.ErrNotFound) { // its function has begun in a turn that a crash has lost
+		if errors.Is(err, holdfast.ErrNotFound) { // it has expired, or has begun in a turn that a crash has lost
 			continue
 		}
 		o.must(err)

@@ -15,13 +15,14 @@ const (
 const forced event = "forced"
 
 // judgeCharges sees a partner that honours idempotency keys, so only a charge with another ID is a repeat.
+// It judges the charges under Attempt.ID. Those under a token have only judgeBooks.
 func judgeCharges(t *trial) error {
 	last := map[string]string{} // the ID of each item's latest charge since the last forced restart
 	for _, r := range t.records {
-		switch r.event {
-		case forced:
+		switch {
+		case r.event == forced:
 			clear(last)
-		case charged:
+		case r.event == charged && r.Token == "":
 			if id, known := last[r.Key]; known && id != r.id {
 				return fmt.Errorf("%s is charged again at %v, without a forced restart", r.Key, r.at)
 			}

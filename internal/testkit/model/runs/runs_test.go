@@ -25,6 +25,7 @@ var (
 	without  = flag.String("without", "", "features that generated cases lack, with commas between them")
 	save     = flag.String("save", "", "a directory for the shrunken scripts of failures")
 	scripts  = flag.String("scripts", "testdata/*.txt", "the pattern of the saved scripts")
+	with     = flag.Bool("with-open-faults", false, "leave nothing out for open faults")
 	showLog  = flag.Bool("log", false, "print the log of each server")
 	showSeed = flag.Bool("seeds", false, "print each seed before its case, to find one that ends the process")
 )
@@ -35,7 +36,7 @@ var families = []string{script.Wrappings, script.Outages, script.Sagas, script.R
 	script.Creations, script.Crowds, script.Questions, script.Removals}
 
 // shrunkenMax bounds the failures of one law that a test shrinks and prints.
-const shrunkenMax = 8
+const shrunkenMax = 32
 
 // Goal: any program that meets the conditions of a law obeys it. Method: generated cases run on a real
 // server. A failure is shrunk unless it resembles an earlier one, and the search goes on.
@@ -57,13 +58,18 @@ func TestGeneratedCasesObeyTheLaws(t *testing.T) {
 
 func search(t *testing.T, family string, seed uint64, count int) {
 	t.Logf("%d cases from the seed %d", count, seed)
+	lacking := strings.Split(*without, ",")
+	if !*with {
+		lacking = append(lacking, openFaults.Excluded(family, t.Logf)...)
+	}
+
 	failures := map[string]int{}
 	findings := map[string][][]string{} // the features of each shrunken case, by law
 	for n := range uint64(count) {
 		if *showSeed {
 			fmt.Println(family, seed+n)
 		}
-		tried := check(t, script.Generate(family, seed+n, strings.Split(*without, ",")))
+		tried := check(t, script.Generate(family, seed+n, lacking))
 		for _, law := range tried.brokenLaws() {
 			failures[law]++
 			if len(findings[law]) == shrunkenMax || resembles(tried.root, findings[law]) {
@@ -107,6 +113,9 @@ func TestSavedScriptsObeyTheLaws(t *testing.T) {
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".txt")
 		t.Run(name, func(t *testing.T) {
+			if reason := openFaults.ReasonFor(name); reason != "" && !*with {
+				t.Skipf("it shows an open fault: %s", reason)
+			}
 			if tried := check(t, load(t, path)); len(tried.brokenLaws()) > 0 {
 				t.Errorf("got the broken laws %q, want none\n%s\n%s", tried.brokenLaws(), tried.report(), tried.observations())
 			}

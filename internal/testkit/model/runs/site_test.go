@@ -4,8 +4,13 @@ package runs
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -25,6 +30,7 @@ type site struct {
 	lines   []*script.Node
 	store   *memory.Store
 	partner *partner
+	desk    frontDesk
 
 	server   *server.Server
 	client   *holdfast.ClientContext
@@ -79,6 +85,46 @@ func (s *site) crash() {
 	s.store.Crash()
 	s.exit()
 	s.shutDown()
+}
+
+// loseAfterBackup copies the directory of the server, which then goes on for a time and stops. It returns the copy, as a restore
+// would leave it. The function open starts the server on its directory.
+func (s *site) loseAfterBackup(dir string, after time.Duration, open func()) (backup string) {
+	backup = s.t.TempDir()
+	s.shutDown()
+	s.must(os.CopyFS(backup, os.DirFS(dir)))
+	open()
+	pass(after)
+	s.shutDown()
+
+	pass(time.Second)
+	s.must(os.WriteFile(filepath.Join(backup, "RESTORED"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
+	s.must(os.WriteFile(filepath.Join(backup, "HELD"), nil, 0o600))
+	return backup
+}
+
+// exchange makes a request over HTTP. Its idempotency key and its body, which is JSON, may be empty.
+func (s *site) exchange(method, path, key, body string) *httptest.ResponseRecorder {
+	r := httptest.NewRequestWithContext(s.t.Context(), method, "http://localhost"+path, strings.NewReader(body))
+	if key != "" {
+		r.Header.Set("Idempotency-Key", key)
+	}
+	if body != "" {
+		r.Header.Set("Content-Type", "application/json")
+	}
+
+	w := httptest.NewRecorder()
+	livetest.Direct(s.server.Handler()).ServeHTTP(w, r)
+	return w
+}
+
+// operate makes a request that must succeed, and returns the body of its response.
+func (s *site) operate(method, path string) []byte {
+	w := s.exchange(method, path, "", "")
+	if w.Code >= http.StatusMultipleChoices {
+		s.must(fmt.Errorf("%s %s: %d %s", method, path, w.Code, w.Body))
+	}
+	return w.Body.Bytes()
 }
 
 // slowHost takes time for each append, so that a crash can lose results which the server already has.

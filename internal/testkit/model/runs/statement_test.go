@@ -63,8 +63,11 @@ func (s *strand) statement(ctx flow, n *script.Node) error {
 		return s.race(ctx, n)
 	case "pay", "prepay":
 		return s.pay(ctx, n)
-	case "wire":
-		return s.wire(ctx, n)
+	case "charge", "wire", "mail", "debit", "withdraw", "subcontract", "transfer", "deliver", "approval", "consent":
+		if s.root.Op == script.Repairs {
+			return s.wire(ctx, n)
+		}
+		return s.leg(ctx, n)
 	case "bill":
 		return s.bill(ctx, n)
 	case "batch":
@@ -75,7 +78,8 @@ func (s *strand) statement(ctx flow, n *script.Node) error {
 		ctx.OnFailure(s.atEnd(n))
 	case "cleanup":
 		ctx.Cleanup(s.atEnd(n))
-	case "crash", "stop", "drain", "restart", "repair", "change": // the operator does these
+	case "crash", "stop", "drain", "restart", "repair", "change", "bulk", "suspend", "restore", "wait": // the operator does these
+	case "cancel", "sign", "order", "rush", "retry", "repeat": // and customers do these
 	default:
 		panic("unknown statement " + n.Op)
 	}

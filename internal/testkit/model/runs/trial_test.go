@@ -39,6 +39,8 @@ func check(t *testing.T, root *script.Node) *trial {
 func execute(t *testing.T, root *script.Node) (h history) {
 	synctest.Test(t, func(t *testing.T) {
 		switch root.Op {
+		case script.Sagas:
+			h = runShop(newSite(t, root))
 		case script.Deployments:
 			h = deploy(newSite(t, root))
 		case script.Contracts:
