@@ -365,9 +365,15 @@ func TestEmbeddingProgramReadsHeldDataAndActivatesIt(t *testing.T) {
 		t.Errorf("got %d and %v from a read, want 7", n, err)
 	}
 
-	short, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	if _, err := add.Call(s.Client().With(short), "a", 1); err == nil || !strings.Contains(err.Error(), "holdfast activate") {
+	// On a busy machine, the deadline can pass before the update is sent.
+	var err error
+	livetest.Eventually(t, "an update reaches the held data", func() bool {
+		short, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		_, err = add.Call(s.Client().With(short), "a", 1)
+		return err == nil || !strings.Contains(err.Error(), "before the request was sent")
+	})
+	if err == nil || !strings.Contains(err.Error(), "holdfast activate") {
 		t.Errorf("got %v from an update, want an error that names the command", err)
 	}
 
