@@ -86,6 +86,9 @@ func (s *storage) start(t *testing.T) *fleet {
 		switch s.kind {
 		case "replicas":
 			place = append(place, "--replicas", strings.Join(peers, ","), "--advertise", peers[n])
+
+			// A busy machine needs seconds for one large record, and would hold an election at each attempt to write it.
+			place = append(place, "--heartbeat", "1s")
 		case "cluster":
 			place = []string{"--cluster", s.db.URL(), "--groups", "2"}
 		}
