@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast"
 	"github.com/holdfast-io/holdfast/client"
 	"github.com/holdfast-io/holdfast/internal/api/access"
+	"github.com/holdfast-io/holdfast/internal/testkit/livetest"
 	"github.com/holdfast-io/holdfast/server"
 )
 
@@ -277,6 +278,7 @@ func TestRestartDoesNotRepeatARequestWithoutAnAnswer(t *testing.T) {
 				return
 			}
 			matches(t, answer, "^409 .*may have taken effect")
+			livetest.Eventually(t, "the debit is handled", func() bool { return other.debited() > 0 }) // one is only submitted
 			equal(t, other.debited(), 1)
 		})
 	}
