@@ -3,6 +3,7 @@ package workflow
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 
@@ -134,40 +135,19 @@ func (r *recentWins) add(now win) (repeated bool) {
 	return repeated
 }
 
-// repeats reports whether the code seems to expect another winner than in an earlier race.
+// repeats reports whether an earlier race had the very same futures, in any order. A race of one future
+// is no repeat, because it equals Await.
 func (w win) repeats(earlier win) bool {
-	if slices.Equal(w.of, earlier.of) {
-		return true
-	}
-
-	added, removed := without(w.of, earlier.of), without(earlier.of, w.of)
-	switch {
-	case len(added) == 0 && len(removed) == 0:
-		return true
-	case len(removed) == 0 && w.winner.isWork():
-		// The list only grows, and keeps work that has ended.
-		return len(earlier.of) > 1
-	case slices.ContainsFunc(added, (*Future).isWork), slices.ContainsFunc(removed, (*Future).isWork):
-		// One deadline may rightly be raced against other work in each round.
-		return false
-	}
-
-	// Each round has its own timer or Receive, but waits for the same work.
-	return slices.ContainsFunc(w.of, func(f *Future) bool { return f != w.winner && f.isWork() })
+	futures := setOf(w.of)
+	return len(futures) > 1 && maps.Equal(futures, setOf(earlier.of))
 }
 
-// without returns the futures of a list that another one lacks.
-func without(list, other []*Future) []*Future {
-	known := make(map[*Future]bool, len(other))
-	for _, f := range other {
-		known[f] = true
+func setOf(futures []*Future) map[*Future]bool {
+	set := make(map[*Future]bool, len(futures))
+	for _, f := range futures {
+		set[f] = true
 	}
-	return slices.DeleteFunc(slices.Clone(list), func(f *Future) bool { return known[f] })
-}
-
-// isWork reports whether the future is more than a wait for a time, a signal or a condition.
-func (f *Future) isWork() bool {
-	return f.kind != msg.StepTimer && f.signal == nil && f.condition == nil
+	return set
 }
 
 // noteWin parks the run with an error if the strand has had the same win before. It keeps the slice.

@@ -95,13 +95,6 @@ var selections = map[string]struct {
 		p := startQuotes(ctx)
 		return thrice(func(int) int { return firstOf(ctx, p[0], p[1]) + firstOf(ctx, Quote.Start(ctx, 1), p[2]) })
 	}},
-	"a list that only grows": {"Select", 0, func(ctx flow) int {
-		open := []holdfast.Awaitable{Quote.Start(ctx, 1)}
-		return thrice(func(int) int {
-			open = append(open, Quote.Start(ctx, 20))
-			return firstOf(ctx, open...)
-		})
-	}},
 	"any": {"Any", 0, func(ctx flow) int {
 		p := startQuotes(ctx)
 		return thrice(func(int) int { return must(holdfast.Any(ctx, p...)) })
@@ -110,10 +103,10 @@ var selections = map[string]struct {
 		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
 		return thrice(func(int) int { return lateIn(ctx, late, slow) })
 	}},
-	"a reminder beside a new Receive, in a strand": {"Select", 0, func(ctx flow) int {
+	"a reminder in a strand": {"Select", 0, func(ctx flow) int {
 		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
 		return must(holdfast.Go(ctx, func(ctx flow) (int, error) {
-			return thrice(func(int) int { return lateIn(ctx, late, slow, next.Receive(ctx)) }), nil
+			return thrice(func(int) int { return lateIn(ctx, late, slow) }), nil
 		}).Await(ctx))
 	}},
 
@@ -134,6 +127,31 @@ var selections = map[string]struct {
 	"one deadline for all work, and then for each": {"", 4, func(ctx flow) int {
 		p, late := startQuotes(ctx), ctx.Timer(time.Millisecond)
 		return lateIn(ctx, late, p[0], p[1], p[2]) + thrice(func(n int) int { return lateIn(ctx, late, p[n]) })
+	}},
+	"an approval before its reminder": {"", 1, func(ctx flow) int {
+		yes, no := Quote.Start(ctx, 1), holdfast.NewPromise[int](ctx)
+		day, deadline := ctx.Timer(time.Minute), ctx.Timer(2*time.Minute)
+		return 100*lateIn(ctx, day, yes, no) + firstOf(ctx, yes, no, deadline)
+	}},
+	"an approval within a loop of reminders": {"", 1, func(ctx flow) int {
+		yes, no := Quote.Start(ctx, 20), holdfast.NewPromise[int](ctx)
+		return thrice(func(int) int { return lateIn(ctx, ctx.Timer(15*time.Second), yes, no) })
+	}},
+	"one deadline for the same work and each signal": {"", 3, func(ctx flow) int {
+		slow, late := Quote.Start(ctx, 20), ctx.Timer(time.Second)
+		return thrice(func(int) int { return lateIn(ctx, late, slow, next.Receive(ctx)) })
+	}},
+	"a further rival": {"", 2, func(ctx flow) int {
+		p := startQuotes(ctx)
+		return firstOf(ctx, p[0], p[1]) + firstOf(ctx, p[0], p[1], p[2])
+	}},
+	"a Select of one strand": {"", 21, func(ctx flow) int {
+		only := holdfast.Go(ctx, func(ctx flow) (int, error) { return Quote.Call(ctx, 7) })
+		return thrice(func(int) int { return firstOf(ctx, only) })
+	}},
+	"an Any of one future": {"", 21, func(ctx flow) int {
+		only := Quote.Start(ctx, 7)
+		return thrice(func(int) int { return must(holdfast.Any(ctx, only)) })
 	}},
 	"one race in each strand": {"", 3, func(ctx flow) int {
 		p := startQuotes(ctx)
