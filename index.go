@@ -29,8 +29,8 @@ func (m Machine[K, S]) stateful(K, *S) *service.Kind { return m.declaration } //
 // commit with each change of the state, and are deleted with the entity. A view has at most one index for each kind.
 //
 // The function gets a copy of the stored state, whose volatile fields are zero, and may read its maps and lists.
-// It must be quick and pure. Its panic fails an update like a panic of the handler. Elsewhere, as in a rebuild,
-// the entity gets no rows, and "holdfast view show" lists it.
+// It must be quick and pure. Its panic fails an update or an event like a panic of the handler. After OnCreate
+// and in a rebuild, the entity gets no rows instead, and "holdfast view show" lists it.
 //
 // Raise version when the function makes other rows: the view is then rebuilt. Other types of the view rebuild it, too.
 func Index[K ~string, S any, O Ordered, V any](of Stateful[K, S], view View[O, V], version int,

@@ -300,7 +300,7 @@ func (k *servedKind) run(ctx context.Context, h *boundHandler, t *msg.Turn) *msg
 	if o.Root != nil {
 		k.warnOfLargeRoot(ctx, t.Message.Target, len(o.Root.Body))
 	}
-	if k.indexes != nil && t.Mode == msg.ModeUpdate {
+	if k.indexes != nil && (t.Mode == msg.ModeUpdate || t.Mode == msg.ModeEvent) {
 		return k.withRows(ctx, t, o)
 	}
 	return o

@@ -73,7 +73,8 @@ func (p *Program) index(c *view.Call) view.Result {
 	return view.Result{Err: fmt.Errorf("the code of kind %s has no index of view %s", c.Ref.Kind, c.Index.View)}
 }
 
-// withRows returns the outcome of an update with the rows of the sources that it changes.
+// withRows returns the outcome of an update or an event with the rows of the sources that it changes, or the failure of an index.
+// The engine does not keep the rows of an event, and computes them again when it applies the changes.
 func (k *servedKind) withRows(ctx context.Context, t *msg.Turn, o *msg.Outcome) *msg.Outcome {
 	if o.Root == nil || o.Delete || (o.Err != nil && !o.Keep) {
 		return o
@@ -269,7 +270,7 @@ func (r *indexRun) add(s *Source, read func() any) {
 	r.result.Changes = append(r.result.Changes, change)
 }
 
-// failedTurn returns the outcome of an update whose index has failed. It is that of a handler that has failed in the same way.
+// failedTurn returns the outcome of a turn whose index has failed. It is that of a handler that has failed in the same way.
 func (r *indexRun) failedTurn(ctx context.Context, t *msg.Turn) *msg.Outcome {
 	if f, ok := t.State.Fields.(interface{ Failure() error }); ok && f.Failure() != nil {
 		r.read.fault = r.failure.Error()

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -160,6 +161,55 @@ func (v *venue) checkRuns(t *testing.T, c *holdfast.ClientContext) {
 	}
 	wantRows(t, found(t, c, v.open, "running", all))
 	wantRows(t, found(t, c, v.open, "terminated", all), "visit/waits/")
+}
+
+func TestEventWhoseIndexFailsChangesNoneOfItsEntities(t *testing.T) {
+	accounts := holdfast.NewEntity[int]("account")
+	balances := holdfast.NewView[int, void]("balances")
+	credited := holdfast.NewEvent("credited", func(map[string]int) []holdfast.Ref { return []holdfast.Ref{accounts.Ref("a"), accounts.Ref("b")} })
+	app := holdfast.NewApp("bank",
+		holdfast.On(accounts, credited, func(ctx *holdfast.EventContext[int], amounts map[string]int) error {
+			ctx.State += amounts[ctx.Key()]
+			return nil
+		}),
+		holdfast.Index(accounts, balances, 1, func(_ string, balance int, rows *holdfast.Rows[int, void]) {
+			if balance > 100 {
+				panic("too rich")
+			}
+			rows.Add("all", balance, void{})
+		}))
+
+	deployed(t, func(d *deployment) {
+		wantBalances := func(a, b int) {
+			d.t.Helper()
+			d.wantShown("account/a", fmt.Sprint(a))
+			d.wantShown("account/b", fmt.Sprint(b))
+			if sum, err := balances.Sum(d.client(), "all", holdfast.Span[int]{}); sum != a+b || err != nil {
+				d.t.Errorf("got the sum %d and %v, want %d", sum, err, a+b)
+			}
+		}
+		d.deploy(app)
+		d.must(credited.Raise(d.client(), map[string]int{"a": 2, "b": 3}))
+
+		// One index fails at the first entity, and the other when the first has prepared its change.
+		for _, amounts := range []map[string]int{{"a": 110, "b": 1}, {"a": 1, "b": 110}} {
+			if err := credited.Raise(d.client(), amounts); !errors.Is(err, holdfast.ErrPanic) || !contains(err.Error(), "index of view balances") {
+				d.t.Errorf("%v: got %v, want the panic of the index", amounts, err)
+			}
+			wantBalances(2, 3)
+		}
+
+		d.must(credited.Submit(d.client(), map[string]int{"a": 1, "b": 110}))
+		d.pass(time.Hour)
+		d.want("GET dead-letters", http.StatusOK, "credited")
+
+		d.crash()
+		d.deploy(app)
+		wantBalances(2, 3)
+
+		d.must(credited.Raise(d.client(), map[string]int{"a": 10, "b": 20}))
+		wantBalances(12, 23)
+	})
 }
 
 func TestBadSpanIsRefusedWithoutARequest(t *testing.T) {
