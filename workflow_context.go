@@ -97,6 +97,13 @@ func (c *WorkflowContext) Sleep(d time.Duration) error {
 	return err
 }
 
+// Err returns [ErrCancelled] if the run is cancelled, the error of the context's scope if that has stopped, and
+// otherwise nil. Call it before a step under [WorkflowContext.WithoutCancel] that a cancelled run must not begin.
+//
+// Err equals Sleep(0): it records no step, and counts as a wait. A cancellation arrives only between turns, so a loop
+// of Err needs another wait or a [Step].
+func (c *WorkflowContext) Err() error { return c.Sleep(0) }
+
 // Until waits until t, as Sleep does.
 func (c *WorkflowContext) Until(t time.Time) error {
 	_, err := c.timer(0, t).Await(c)

@@ -98,7 +98,7 @@ func fulfil(ctx *holdfast.WorkflowContext, in Order) (courier string, err error)
 	if err := o.pay(ctx); err != nil {
 		return "", err
 	}
-	if err := ctx.Sleep(0); err != nil { // the order may have been cancelled during its payment
+	if err := ctx.Err(); err != nil { // the order may have been cancelled during its payment
 		return "", err
 	}
 	return courier, o.deliver(ctx.WithoutCancel()) // no compensation brings a parcel back

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -71,6 +72,72 @@ func TestOutlastedCancellationPassesForNoTimeoutAndNoTimer(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestErrAndSleepOfNoLengthReplaceEachOtherInAnOpenRun(t *testing.T) {
+	for name, c := range map[string]struct {
+		beginsWithErr, isCancelled bool
+		effects, status            string
+	}{
+		"Err first":              {true, false, "debit, credit, ship", "completed"},
+		"Sleep first":            {false, false, "debit, credit, ship", "completed"},
+		"Err first, cancelled":   {true, true, "debit, credit, refund", "cancelled"},
+		"Sleep first, cancelled": {false, true, "debit, credit, refund", "cancelled"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSite(t, func(s *site) {
+				var usesErr atomic.Bool
+				usesErr.Store(c.beginsWithErr)
+				ask := func(ctx flow) error {
+					if usesErr.Load() {
+						return ctx.Err()
+					}
+					return ctx.Sleep(0)
+				}
+				s.serve(book.Handle(s.transfer(5*time.Second)), order.Handle(func(ctx flow, _ void) (void, error) {
+					if err := errors.Join(ask(ctx), payByBooking(ctx)); err != nil {
+						return void{}, err
+					}
+					ctx.OnFailure(noting("refund", time.Minute))
+					if err := ask(ctx); err != nil {
+						return void{}, err
+					}
+					return void{}, noting("ship", time.Minute)(ctx.WithoutCancel())
+				}))
+
+				s.submit(order, "1", time.Second)
+				if c.isCancelled {
+					s.must(order.Cancel(s.c, "1"))
+				}
+				time.Sleep(20 * time.Second) // The run has asked twice, and waits before its last effect.
+				usesErr.Store(!c.beginsWithErr)
+				s.crash()
+
+				s.wantEffects(c.effects)
+				s.wantStatus(order, "1", c.status)
+			})
+		})
+	}
+}
+
+func TestErrReturnsTheErrorOfItsOwnScope(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(order.Handle(func(ctx flow, _ void) (void, error) {
+			timed, _ := ctx.WithTimeout(time.Second)
+			stopped, stop := ctx.WithCancel()
+			if err := errors.Join(timed.Err(), stopped.Err(), ctx.Sleep(time.Minute)); err != nil {
+				return void{}, err
+			}
+
+			stop()
+			return note.Call(ctx, fmt.Sprint(errors.Is(timed.Err(), holdfast.ErrDeadline), errors.Is(stopped.Err(), holdfast.ErrCancelled),
+				stopped.WithoutCancel().Err() == nil, ctx.Err() == nil))
+		}))
+
+		s.submit(order, "1", time.Second)
+
+		s.wantEffects("true true true true")
+	})
 }
 
 func TestOwnStopOfALoserIsNoNewsOfTheCancellation(t *testing.T) {
