@@ -84,41 +84,25 @@ func TestEndingKeepsItsRulesWhenACancellationFollowsTheUpgrade(t *testing.T) {
 	}
 }
 
-func TestShieldedStepAfterAnUnseenCancellationIsLogged(t *testing.T) {
-	for name, c := range map[string]struct {
-		asks, isCancelled bool
-		wantLines         int
-	}{
-		"a cancelled run":    {isCancelled: true, wantLines: 1},
-		"one that has asked": {asks: true, isCancelled: true},
-		"no cancellation":    {},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
-				charged := get(x, call(x, "charge"))
-				if c.asks {
-					_ = x.Await(in(x, 0))
-				}
-				sure := x.WithoutCancel()
-				return list(charged, get(sure, call(sure, "ship"))), nil
-			})
-			var log strings.Builder
-			s.forget(workflow.Config{Logger: func(context.Context) *slog.Logger { return slog.New(slog.NewTextHandler(&log, nil)) }})
-			e := s.engine()
-			i := e.Start("w", "1", "")
+func TestShieldedStepAfterAnUnseenCancellationBeginsWithoutAWarning(t *testing.T) {
+	s := serve(t, func(x *workflow.Context, _ string) (string, *msg.Error) {
+		debited := get(x, call(x, "debit"))
+		sure := x.WithoutCancel()
+		return list(debited, get(sure, call(sure, "credit"))), nil
+	})
+	var log strings.Builder
+	s.forget(workflow.Config{Logger: func(context.Context) *slog.Logger { return slog.New(slog.NewTextHandler(&log, nil)) }})
+	e := s.engine()
+	i := e.Start("w", "1", "")
 
-			e.Deliver(i, 1)
-			if c.isCancelled {
-				e.Cancel(i)
-				e.Deliver(i, 1)
-			}
-			e.Run()
+	e.Deliver(i, 1)
+	e.Cancel(i)
+	e.Deliver(i, 1)
+	e.Run()
 
-			ended(t, i, "[doed charge doed ship]")
-			if got := strings.Count(log.String(), "under WithoutCancel"); got != c.wantLines {
-				t.Errorf("got %d warnings, want %d:\n%s", got, c.wantLines, &log)
-			}
-		})
+	ended(t, i, "[doed debit doed credit]")
+	if strings.Contains(log.String(), "level=WARN") {
+		t.Errorf("got the log %q, want no warning", &log)
 	}
 }
 

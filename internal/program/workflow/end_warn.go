@@ -29,16 +29,6 @@ func (r *run) warnOfOneAttempt(name string, options *Options) {
 	}
 }
 
-// warnOfUnseenCancellation logs a step that may take a cancelled run past its point of no return. It cannot be refused:
-// the code that frees a resource, or credits what it has debited, makes the same calls.
-func (x *Context) warnOfUnseenCancellation() {
-	r := x.run
-	if x.shielded && r.strands.current.notice.skipsSignals() && r.end.phase == phaseRunning {
-		r.warnOnce("a step under WithoutCancel begins in a run that was cancelled during an earlier step: " +
-			"if the run should stop instead, return the error of ctx.Sleep(0) before that step")
-	}
-}
-
 func (r *run) warn(text string, attributes ...any) {
 	r.logger().Warn(text, append([]any{"kind", r.target.Kind, "key", r.target.Key}, attributes...)...)
 }

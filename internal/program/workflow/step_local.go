@@ -46,7 +46,6 @@ func (x *Context) LocalThen(name string, input msg.Payload, options *Options, co
 			token = msg.TaskToken{Nonce: r.ids.LocalNonce(r.number, &r.strands.current.position), Step: number}
 		}
 		x.labelStep()
-		x.warnOfUnseenCancellation()
 		x.perform(name, token, input, options, code)
 	}
 
