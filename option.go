@@ -131,8 +131,8 @@ func Creates() HandleOption {
 //
 // A run that succeeds continues with a new pass, as by Tail, if such a signal is left and the code has looked for one
 // of that name with Await, Select or Ready. Other signals do not reach that pass. Starting signals that a run leaves
-// in any other way become dead letters, up to 100 or 1 MiB. The rest is lost, and so are those that a terminated or
-// restarted run has got. So handle the error of each signal inside the run.
+// in any other way become dead letters, also if it is terminated, or restarted from the beginning. So handle the
+// error of each signal inside the run.
 func StartsRun() HandleOption {
 	return handleOption(func(to *service.Contract) { to.StartsRun = true })
 }
