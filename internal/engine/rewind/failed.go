@@ -53,11 +53,12 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 		return 0
 	}
 
-	// An earlier step would drop the cancellation, and carry out work that was called off.
-	if l.givenUp {
+	// There is no fallback to an earlier step, which would do the work again and forget the compensation.
+	if l.undoFailed {
 		return cmp.Or(l.failedUndo(), msg.StepNumber(len(l.steps)+1))
 	}
 
+	// A failed cleanup is repeated if that is possible. Otherwise it must not keep the run from its repair.
 	isSafe := func(step msg.StepNumber) bool { return step <= l.Max() && l.stepHazard(step, options) == "" }
 	if number := l.failedUndo(); number > 0 && isSafe(number) {
 		return number
@@ -87,17 +88,21 @@ func (l *Ledger) FromFailed(options msg.RestartOptions) msg.StepNumber {
 
 // ShownFailed is FromFailed without options, or 0 if even force does not allow that restart.
 func (l *Ledger) ShownFailed() msg.StepNumber {
-	if step := l.FromFailed(0); l.idHazard(step, 0) == "" {
+	if step := l.FromFailed(0); l.idHazard(step, 0) == "" && l.undoObstacle(0) == "" {
 		return step
 	}
 	return 0
 }
 
-// resolve returns the step of a restart from msg.FailedStep, or an error if the run has not failed.
+// resolve returns the step of a restart from msg.FailedStep, or an error if the run has not failed, or cannot
+// finish its failed compensations.
 func (l *Ledger) resolve(w *msg.Workflow, options msg.RestartOptions) (msg.StepNumber, *msg.Error) {
 	step := l.FromFailed(options)
 	if step == 0 {
 		return 0, msg.Errorf(msg.CodeConflict, "the run is %s, so it has no failed step: restart from %s", w.ShownStatus(), l.adviseStep(w))
+	}
+	if obstacle := l.undoObstacle(options); obstacle != "" {
+		return 0, msg.Errorf(msg.CodeConflict, "%s; %s", obstacle, l.dueReason(options))
 	}
 	return step, nil
 }

@@ -95,3 +95,39 @@ func TestEqualStepBeforeTheFailedOneDoesNotTakeItsToken(t *testing.T) {
 		t.Errorf("got %+v, want an empty offer, and then the token", got)
 	}
 }
+
+// refusedRefund returns a ledger with a lock, a charge, and a refund that the partner has refused.
+func refusedRefund(w *msg.Workflow, undo msg.Undo) *Ledger {
+	steps := []msg.Step{{Kind: msg.StepLock}, {Kind: msg.StepLocal}, {Kind: msg.StepLocal, Name: "refund", Undo: undo, Err: &msg.Error{Message: "no refund"}}}
+	w.Status, w.Marked = msg.WorkflowFailed, true
+	return Read(w, []msg.Entry{{Steps: steps}}, nil)
+}
+
+func TestOnlyTheRunsOwnFailedCompensationKeepsItsRepairFromAnEarlierStep(t *testing.T) {
+	const quoted = "sold out; compensation: no refund"
+	const due = "the lock in step 1 cannot be kept; the compensation in step 3 (local refund) has failed, and is still due: finish the compensations in a new run"
+	refund, cleanup := msg.Undo{From: 2, Number: 1}, msg.Undo{From: 2, Number: 1, Cleanup: true}
+	for name, c := range map[string]struct {
+		run     msg.Workflow
+		undo    msg.Undo
+		refused bool
+	}{
+		"recorded":            {msg.Workflow{Err: &msg.Error{Message: quoted, Compensations: msg.CompensationsFailed}}, refund, true},
+		"in an older format":  {msg.Workflow{Err: &msg.Error{Message: quoted}}, refund, true},
+		"a cleanup":           {msg.Workflow{Err: &msg.Error{Message: "sold out; cleanup: no refund"}}, cleanup, false},
+		"in a child":          {msg.Workflow{Err: &msg.Error{Message: quoted, Compensations: msg.CompensationsFailedInChild}}, cleanup, false},
+		"in an older child":   {msg.Workflow{Err: &msg.Error{Message: quoted}}, cleanup, false},
+		"after its tail call": {msg.Workflow{Err: &msg.Error{Message: quoted, Compensations: msg.CompensationsFailed}, Next: msg.Ref{Kind: "next"}}, cleanup, false},
+	} {
+		l := refusedRefund(&c.run, c.undo)
+
+		step, err := l.resolve(&c.run, msg.RestartForce)
+
+		if c.refused && (err == nil || err.Message != due || l.ShownFailed() != 0) {
+			t.Errorf("%s: got step %d, %v and the shown step %d; want the refusal %q", name, step, err, l.ShownFailed(), due)
+		}
+		if !c.refused && (step != 1 || err != nil) {
+			t.Errorf("%s: got step %d and %v, want the step of the lock", name, step, err)
+		}
+	}
+}

@@ -26,9 +26,9 @@ type Ledger struct {
 	failure    string  // code and message of the error of a failed run
 	tail       msg.Ref // the target of the run's tail call; may be zero
 
-	givenUp bool             // the failed run was cancelled, and would have that status but for a compensation
-	message string           // of the error of a failed run
-	causes  []msg.StepNumber // see msg.Error.Steps
+	undoFailed bool             // see hasFailedUndo
+	message    string           // of the error of a failed run
+	causes     []msg.StepNumber // see msg.Error.Steps
 
 	firstEffect, lastEffect msg.StepNumber // 0 means none
 	undone                  msg.StepNumber // the earliest effect that may have been undone; 0 means none
@@ -78,7 +78,6 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 	l.borrows = !w.Hold.IsZero() && len(w.Locks) > 0
 	if w.Status == msg.WorkflowFailed && w.Err != nil {
 		l.failure = l.ending
-		l.givenUp = w.Cancelling && w.Err.Code == msg.CodeCancelled
 		l.message, l.causes = w.Err.Message, w.Err.Steps
 	}
 
@@ -91,6 +90,7 @@ func Read(w *msg.Workflow, journal []msg.Entry, waiting []msg.Delivery) *Ledger 
 	l.deliver(waiting)
 	l.addUnrecorded()
 	l.startsAnew = l.startsAnew && !slices.ContainsFunc(l.steps, func(s ledgerStep) bool { return s.needsRepair() })
+	l.undoFailed = l.hasFailedUndo(w)
 
 	// Find the first effect that a compensation may have undone, in this run or before an earlier restart.
 	from := l.earlier.Undone
@@ -218,10 +218,16 @@ func (l *Ledger) firstUnkept(onlyCompensates bool) msg.StepNumber {
 	return msg.StepNumber(len(l.steps) + 1)
 }
 
-// onlyCompensates reports whether a restart finishes the compensations of a cancelled run. Such a run has ended without
-// the results that it lacks, so the new one can, too. No earlier step could take its place, because that drops the cancellation.
-func (l *Ledger) onlyCompensates(step msg.StepNumber, options msg.RestartOptions) bool {
-	return l.givenUp && step >= cmp.Or(l.closeAt, msg.StepNumber(len(l.steps)+1)) && !options.Has(msg.RestartDropSignals)
+// unkeptReason returns the reason why even force allows no restart from a step, or "".
+func (l *Ledger) unkeptReason(step msg.StepNumber, options msg.RestartOptions) string {
+	last := l.firstUnkept(l.onlyCompensates(step, options))
+	if step <= last {
+		return ""
+	}
+	if kind := l.steps[last-1].kind; kind != msg.StepLock {
+		return fmt.Sprintf("the %s in step %d has no result", kind, last)
+	}
+	return fmt.Sprintf("the lock in step %d cannot be kept", last)
 }
 
 // Safe returns the last step up to which no restart has a Hazard.
@@ -319,16 +325,12 @@ func (l *Ledger) succeeded(step msg.StepNumber) (list []msg.Undo, hazard string)
 
 // restart returns what the new run has to know about compensations, or refuses the restart.
 func (l *Ledger) restart(step msg.StepNumber, options msg.RestartOptions) (*msg.Restart, *msg.Error) {
-	if last := l.firstUnkept(l.onlyCompensates(step, options)); step > last {
-		kind, reason := l.steps[last-1].kind, "has no result"
-		if kind == msg.StepLock {
-			reason = "cannot be kept"
+	if reason := l.unkeptReason(step, options); reason != "" {
+		// The safe step precedes the compensations, so a restart from there would do the work again and forget them.
+		if l.undoFailed {
+			return nil, msg.Errorf(msg.CodeConflict, "%s; %s", reason, l.dueReason(0))
 		}
-		advice := fmt.Sprintf("restart from step %d", l.Safe())
-		if l.givenUp && l.Safe() <= max(l.cancelAt, 1) {
-			advice = "finish the compensations in a new run, because a " + advice + " may drop the cancellation and do the work again"
-		}
-		return nil, msg.Errorf(msg.CodeConflict, "the %s in step %d %s: %s", kind, last, reason, advice)
+		return nil, msg.Errorf(msg.CodeConflict, "%s: restart from step %d", reason, l.Safe())
 	}
 	if err := l.refuseEarlierLock(step); err != nil {
 		return nil, err

@@ -120,13 +120,17 @@ func Whole(options msg.RestartOptions, w *msg.Workflow, stored [][]byte, waiting
 	}
 
 	l := Read(w, journal, waiting)
-	return Cut{Repeats: l.Repeats(0, options), OpenChild: l.openChildHazard(), revives: hasFailedAfterCancellation(w), advice: l.adviseRepair(0, options)}
+	return Cut{
+		Repeats: l.Repeats(0, options), OpenChild: l.openChildHazard(), revives: hasFailedAfterCancellation(w),
+		advice: l.adviseRepair(0, options), due: l.dueBeside(0),
+	}
 }
 
 // adviseRepair returns the end of a refusal that names the restart from the failed step, if that repeats nothing.
+// After a failed compensation, dueReason has the advice.
 func (l *Ledger) adviseRepair(step msg.StepNumber, options msg.RestartOptions) string {
 	failed := l.FromFailed(options)
-	if failed <= step || l.Hazard(failed, options) != "" || len(l.Repeats(failed, options).Steps) > 0 {
+	if l.undoFailed || failed <= step || l.Hazard(failed, options) != "" || len(l.Repeats(failed, options).Steps) > 0 {
 		return ""
 	}
 	return ", or keep the earlier steps with --from failed"
@@ -153,6 +157,11 @@ func (c *Cut) Refusal(options msg.RestartOptions, children []string) *msg.Error 
 
 	if len(reasons) == 0 {
 		return nil
+	}
+
+	// The other reasons say that a compensation may have undone a step, which alone would make force look harmless.
+	if c.due != "" {
+		reasons = slices.Insert(reasons, 0, c.due)
 	}
 	return msg.Errorf(msg.CodeConflict, "%s", strings.Join(reasons, "; "))
 }

@@ -3,7 +3,7 @@
 // Invariants:
 //
 //  1. No kept step is done again, and each gets the outcome that it had. A cut after a step whose
-//     effect is unknown is refused, unless it only finishes the compensations of a cancelled run.
+//     effect is unknown is refused, unless it only finishes the compensations of a run in which one has failed.
 //  2. The new run gets all signals of the old one, in their order, unless the restart drops those
 //     that were not received before the step. A dropped signal does not return with a later restart.
 //  3. A cut after a lock is refused: others may have changed the data that the kept steps have read.
@@ -17,6 +17,7 @@
 //  8. Even with force, CheckRepair lets no restart from msg.FailedStep repeat a successful activity with AtMostOnce that was not undone.
 //  9. A restart from a failed step keeps that step's token, unless the step has got a final answer or a compensation covers it.
 //  10. Without force, no restart runs the function of a failed run on after a request to stop.
+//  11. If a function of OnFailure has failed, no restart from msg.FailedStep begins before the compensations, even with force.
 //
 // The rules about force hold once the caller has checked Cut.Refusal.
 //
@@ -45,6 +46,7 @@ type Cut struct {
 	OpenChild string // depends on the outcomes that wait
 	revives   bool   // it drops the cancellation of a failed run
 	advice    string
+	due       string // names the failed compensations that the restart does not repair; no reason by itself
 }
 
 // Decode decodes the entries of a journal.
@@ -115,6 +117,7 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryRestart, Step: step, Restart: restart})
 	c.From, c.Repeats = step, ledger.Repeats(step, options)
 	c.OpenChild, c.advice = ledger.openChildHazard(), ledger.adviseRepair(step, options)
+	c.due = ledger.dueBeside(step)
 	c.Unwanted = hasFailedAfterCancellation(w) && ledger.failedUndo() > 0 && ledger.isClosing(step, options)
 	c.revives = hasFailedAfterCancellation(w) && !c.Cancelling && !c.Unwanted
 	return c.Cut, nil

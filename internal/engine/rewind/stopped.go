@@ -85,16 +85,21 @@ func (l *Ledger) beforeStops(step msg.StepNumber) msg.StepNumber {
 	return step
 }
 
-// failedUndo returns the first step of a compensation whose error is a part of that of the run, or 0. It is a timer if
-// that has stopped a scope.
+// failedUndo returns the first step for which isFailedUndo holds, or 0.
 func (l *Ledger) failedUndo() msg.StepNumber {
 	for n := range l.steps {
-		s, number := &l.steps[n], msg.StepNumber(n+1)
-		if s.undo.From > 0 && ((s.kind.HasEffect() && l.hasFailedRun(number)) || (s.kind == msg.StepTimer && slices.Contains(l.causes, number))) {
+		if number := msg.StepNumber(n + 1); l.isFailedUndo(number) {
 			return number
 		}
 	}
 	return 0
+}
+
+// isFailedUndo reports whether a step belongs to a compensation or cleanup, and its error is a part of that of the run. It may
+// be a timer that has stopped a scope.
+func (l *Ledger) isFailedUndo(number msg.StepNumber) bool {
+	s := &l.steps[number-1]
+	return s.undo.From > 0 && ((s.kind.HasEffect() && l.hasFailedRun(number)) || (s.kind == msg.StepTimer && slices.Contains(l.causes, number)))
 }
 
 // IsStopped reports whether a run has stopped the scope of a step while that had no outcome.

@@ -205,7 +205,14 @@ func (w *recording) restart() bool {
 		step = pick(w.dice, h.Err.Steps...) // often a step of a compensation
 	}
 	options := pick(w.dice, 0, 0, msg.RestartForce, msg.RestartForce|msg.RestartDropSignals)
-	cut, err := rewind.Before(step, options, &w.header, w.journal, w.arrived)
+
+	// The recorded operator lets a repair drop a cancellation, and begin before a failed compensation.
+	header := w.header
+	header.Cancelling = false
+	if header.Err != nil {
+		header.Err = header.Err.WithCompensations(msg.CompensationsIntact)
+	}
+	cut, err := rewind.Before(step, options, &header, w.journal, w.arrived)
 	if err != nil || (!options.Has(msg.RestartForce) && isRisky(&cut, step)) {
 		return false
 	}
