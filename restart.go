@@ -15,6 +15,9 @@ import (
 // FailedStep is the step of a restart that stands for the step at which the run has failed. A run that has
 // failed in its own code keeps all steps. The restart returns [ErrConflict] if the run has not failed.
 // The failed step keeps its [Attempt.ID], unless it has got a final answer or a compensation covers it.
+//
+// A run that was asked to cancel keeps that request, even with Force. If a function of [WorkflowContext.OnFailure] has
+// failed, the restart only finishes the compensations, or returns ErrConflict if it cannot.
 const FailedStep = client.FailedStep
 
 // RestartOptions are the options of [Workflow.RestartWith].

@@ -103,9 +103,6 @@ func (q request) writeRestart(i *instance, cut *rewind.Cut, buried reclaim) (*ms
 		Chain: known.Chain, Hold: known.Hold, Joined: known.Joined, Marked: known.Marked, Traceparent: known.TraceparentOfRestart(i.ref),
 		Queued: i.kind.isQueued(), Permits: known.Permits, Seed: known.Seed, Locks: known.Locks,
 	}
-	if cut.Unwanted { // or the next restart would not know of the cancellation
-		record.Workflow.Cancelling = true
-	}
 	if len(cut.Journal) == 0 { // a journal has draws in all its entries, or in none
 		record.Workflow.Seed = p.config.Facts.seed(i, p.index+1)
 	}

@@ -16,7 +16,8 @@
 //  7. Without force, no restart keeps a stopped activity that may have taken effect, or a stopped step without its stop.
 //  8. Even with force, CheckRepair lets no restart from msg.FailedStep repeat a successful activity with AtMostOnce that was not undone.
 //  9. A restart from a failed step keeps that step's token, unless the step has got a final answer or a compensation covers it.
-//  10. Without force, no restart runs the function of a failed run on after a request to stop.
+//  10. Without force, no restart runs the function of a failed run on after a request to stop. A restart from
+//     msg.FailedStep keeps that request even with force.
 //  11. If a function of OnFailure has failed, no restart from msg.FailedStep begins before the compensations, even with force.
 //
 // The rules about force hold once the caller has checked Cut.Refusal.
@@ -25,6 +26,7 @@
 package rewind
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,8 +38,7 @@ import (
 type Cut struct {
 	Journal    [][]byte
 	Begin      []msg.Delivery
-	Cancelling bool // the kept entries have a request to stop
-	Unwanted   bool // the new run only repairs a compensation of a run that has got such a request, perhaps after the cut
+	Cancelling bool // the kept entries or Begin have a request to stop
 	From       msg.StepNumber
 
 	// The reasons for force; see Refusal.
@@ -108,6 +109,9 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 		c.Hazards = append(c.Hazards, fmt.Sprintf("%s: force the restart to keep it as cancelled, or restart from step %d", hazard, ledger.Safe()))
 	}
 	c.Begin = append(c.Begin, ledger.missingOutcomes(step)...)
+	if hasFailedAfterCancellation(w) && (isRepair || (ledger.failedUndo() > 0 && ledger.isClosing(step, options))) {
+		c.keepCancellation()
+	}
 	restart.Drops = c.dropsAfter(ledger.earlier.Drops)
 	restart.Draws = ledger.offers(step, journal)
 	restart.Tokens = ledger.tokensAt(step, options).offers()
@@ -118,8 +122,7 @@ func Before(step msg.StepNumber, options msg.RestartOptions, w *msg.Workflow, st
 	c.From, c.Repeats = step, ledger.Repeats(step, options)
 	c.OpenChild, c.advice = ledger.openChildHazard(), ledger.adviseRepair(step, options)
 	c.due = ledger.dueBeside(step)
-	c.Unwanted = hasFailedAfterCancellation(w) && ledger.failedUndo() > 0 && ledger.isClosing(step, options)
-	c.revives = hasFailedAfterCancellation(w) && !c.Cancelling && !c.Unwanted
+	c.revives = hasFailedAfterCancellation(w) && !c.Cancelling
 	return c.Cut, nil
 }
 
@@ -137,6 +140,17 @@ type cutter struct {
 	drops   bool           // the later signals
 	steps   msg.StepNumber // the number so far
 	signals uint64         // the number that the new run gets
+
+	cancelledBy *msg.Origin // of a request to stop after the cut; may be nil
+}
+
+// keepCancellation gives the new run a request to stop, unless the kept entries have one. The run gets it at the cut,
+// and so makes only the steps that a cancellation does not refuse.
+func (c *cutter) keepCancellation() {
+	if !c.Cancelling {
+		c.Cancelling = true
+		c.Begin = append(c.Begin, msg.Delivery{Kind: msg.DeliveryCancel, By: c.cancelledBy})
+	}
 }
 
 // deliver passes the deliveries after the cut to the new run: the outcomes of kept steps, accepted
@@ -150,6 +164,8 @@ func (c *cutter) deliver(deliveries []msg.Delivery, late bool) {
 		switch {
 		case c.Journal == nil:
 			c.Cancelling = c.Cancelling || d.Kind == msg.DeliveryCancel
+		case d.Kind == msg.DeliveryCancel:
+			c.cancelledBy = cmp.Or(c.cancelledBy, d.By)
 		case signal, d.Kind == msg.DeliveryAccept, d.Kind == msg.DeliveryOutcome && d.Step > 0 && d.Step < c.step:
 			c.Begin = append(c.Begin, d)
 		}

@@ -396,11 +396,11 @@ func TestOrderThatFailsAfterItsCancellationGoesOnOnlyByForce(t *testing.T) {
 		s.crash()
 		s.wantStatus(order, "1", "failed")
 
-		for _, o := range []holdfast.RestartOptions{{}, {From: 1}, fromFailedStep} {
+		for _, o := range []holdfast.RestartOptions{{}, {From: 1}} {
 			s.wantRefusal(o, askedToCancel)
 		}
 		for _, query := range []string{"", "&dry_run=true"} {
-			if got := s.post("/v1/bulk/workflows/restart?is=failed&until=0s&from=failed" + query); !strings.Contains(got, askedToCancel) {
+			if got := s.post("/v1/bulk/workflows/restart?is=failed&until=0s" + query); !strings.Contains(got, askedToCancel) {
 				s.Errorf("in bulk%s: got %s, want the refusal", query, got)
 			}
 		}
@@ -409,8 +409,79 @@ func TestOrderThatFailsAfterItsCancellationGoesOnOnlyByForce(t *testing.T) {
 		}
 		s.wantEffects("")
 
-		s.must(order.RestartWith(s.c, "1", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
+		s.must(order.RestartWith(s.c, "1", holdfast.RestartOptions{From: 1, Force: true}))
 		s.wantEffects("ship")
+	})
+}
+
+func TestForcedBulkRepairShipsOnlyTheOrderThatWasNotCancelled(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(book.Handle(declinedAtFirst(time.Now().Add(time.Minute))), order.Handle(func(ctx flow, _ void) (void, error) {
+			if _, err := note.Call(ctx, "reserve "+ctx.ID()); err != nil {
+				return void{}, err
+			}
+			ctx.OnFailure(noting("release "+ctx.ID(), 0))
+			if err := payByBooking(ctx); err != nil {
+				return void{}, err
+			}
+			return note.Call(ctx, "ship "+ctx.ID())
+		}))
+		s.cancelSoon()
+		time.Sleep(10 * time.Second)
+		s.submit(order, "2", time.Hour)
+		s.wantStatus(order, "1", "failed")
+
+		s.post("/v1/bulk/workflows/restart?is=failed&until=0s&from=failed&force=true")
+		time.Sleep(time.Minute)
+		s.crash()
+
+		const repaired = "reserve 1, release 1, reserve 2, release 2, reserve 2, ship 2"
+		s.wantEffects(repaired)
+		s.wantStatus(order, "1", "cancelled")
+
+		s.must(order.RestartWith(s.c, "1", holdfast.RestartOptions{From: 1, Force: true}))
+		s.wantEffects(repaired + ", reserve 1, ship 1")
+	})
+}
+
+func TestRepairOfACancelledRunMakesOnlyItsStepsUnderWithoutCancel(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(book.Handle(declinedAtFirst(time.Now().Add(90*time.Minute))), order.Handle(func(ctx flow, _ void) (void, error) {
+			period := ctx.WithoutCancel()
+			if err := payByBooking(period); err != nil {
+				return void{}, err
+			}
+			if _, err := note.Call(period, "deliver"); err != nil {
+				return void{}, err
+			}
+			return note.Call(ctx, "next period")
+		}))
+		s.cancelSoon()
+
+		for range 2 { // the first repair fails again
+			time.Sleep(time.Hour)
+			s.wantStatus(order, "1", "failed")
+			s.must(order.RestartWith(s.c, "1", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}))
+			time.Sleep(time.Second)
+			s.crash() // during the payment, so the next repair needs force
+		}
+
+		s.wantEffects("deliver")
+		s.wantStatus(order, "1", "cancelled")
+	})
+}
+
+func TestRepairThatKeepsTheCancellationNeedsNoForce(t *testing.T) {
+	inSite(t, func(s *site) {
+		s.serve(book.Handle(declinedAtFirst(time.Now().Add(time.Minute))), order.Handle(callBook))
+		s.cancelSoon()
+		time.Sleep(time.Hour)
+		s.wantStatus(order, "1", "failed")
+
+		s.must(order.RestartWith(s.c, "1", fromFailedStep))
+
+		time.Sleep(time.Minute)
+		s.wantStatus(order, "1", "cancelled")
 	})
 }
 
@@ -435,7 +506,7 @@ func TestRefundOfAnOrderThatFailsAfterItsCancellationIsRepairedWithoutForce(t *t
 			s.wantEffects("refund")
 
 			s.crash()
-			s.wantRefusal(fromFailedStep, askedToCancel)
+			s.wantRefusal(holdfast.RestartOptions{From: 1}, askedToCancel)
 		})
 	}
 }
