@@ -52,7 +52,7 @@ type ClientContext struct {
 	context.Context
 	conn client.Conn
 
-	dialled *workflow.Dialled // of the attempt in whose context With was called; nil outside of one
+	dialled *workflow.Dialled // of the attempt in whose context With or ClientFrom was called; nil outside of one
 	sender  *workflow.Sender  // nil if no request gets an automatic key
 }
 
@@ -96,7 +96,7 @@ func (c *ClientContext) markIfRead(err error, isRead bool) error {
 	return err
 }
 
-// invokeConn gives a request to the connection. An attempt follows the requests of the program's own clients.
+// invokeConn gives a request to the connection. An attempt follows the requests of its clients.
 func (c *ClientContext) invokeConn(r *client.Request, reads bool) (client.Reply, error) {
 	if c.dialled == nil {
 		return c.conn.Invoke(c.Context, *r)

@@ -23,7 +23,7 @@ func TestRepairKeepsTheIDOfAStepWithAPlainError(t *testing.T) {
 	runRestarts(t, parts, func(w *holdfasttest.World, c *holdfast.ClientContext) {
 		_, _ = restarted.Call(c, "r", 0)
 		for range 2 {
-			// A fault may have interrupted an attempt, which needs force.
+			// The charge was accepted, which needs force.
 			if err := restarted.RestartWith(c, "r", holdfast.RestartOptions{From: holdfast.FailedStep, Force: true}); err != nil {
 				w.Fatalf("restart: %v", err)
 			}

@@ -248,7 +248,9 @@ func (v stevedore) finishAttempts() {
 	v.wantRack("buoy-sounded", id)
 
 	v.await("workflows/voyage/KEY-aground", `"status":"failed"`, `"code":"lost"`)
-	v.do("POST workflows/voyage/KEY-aground/restart?from=failed", "", "KEY-again")
+
+	// The attempt has stowed a crate before its error, so the repeat needs force unless an older release has recorded it.
+	v.do("POST workflows/voyage/KEY-aground/restart?from=failed&force=true", "", "KEY-again")
 	v.await("workflows/voyage/KEY-aground", `"status":"completed"`)
 	var sounded struct{ State struct{ Arrived []string } }
 	v.decode(v.do("GET entities/rack/KEY-aground-sounded", "", ""), &sounded)

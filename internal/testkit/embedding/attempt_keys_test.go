@@ -3,6 +3,7 @@
 package embedding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -233,9 +234,87 @@ func TestRepairOfAnActivityWithOneAttemptRepeatsNoRequestOfItsOwnClient(t *testi
 		is(t, errorOf(job.Call(r.c, "j", "")), holdfast.ErrFailed)
 		time.Sleep(time.Minute)
 
-		matches(t, r.send("POST /v1/workflows/job/j/restart?from=failed", ""), "^202")
+		matches(t, r.send("POST /v1/workflows/job/j/restart?from=failed", ""), "^409 .*may have taken effect")
+		matches(t, r.send("POST /v1/workflows/job/j/restart?from=failed&force=true", ""), "^202")
 
 		must(job.Result(r.c, "j"))
 		equal(t, must(debits.Call(payments.c, "w", "")), 1)
+	})
+}
+
+func TestRepairNeedsForceAfterAnAcceptedChangeUnderAKeyOfTheAttempt(t *testing.T) {
+	type code = func(c *holdfast.ClientContext) error
+	debitThen := func(result error, options ...holdfast.CallOption) code {
+		return func(c *holdfast.ClientContext) error {
+			return cmp.Or(errorOf(debit.Call(c, "w", "", options...)), result)
+		}
+	}
+	refused := func(c *holdfast.ClientContext) error { return errorOf(Enter.Call(c, "closed", "")) }
+
+	for name, c := range map[string]struct {
+		run        code
+		needsForce bool
+		debits     int // after the repair
+	}{
+		"a refused credit": {func(c *holdfast.ClientContext) error { return cmp.Or(debitThen(nil)(c), refused(c)) }, true, 1},
+		"a declared error": {debitThen(errNoFunds), true, 1},
+		"a plain error":    {debitThen(errPartnerDown), true, 1},
+		"a key with the ID": {func(c *holdfast.ClientContext) error {
+			return debitThen(errNoFunds, holdfast.IdempotencyKey("debit/"+holdfast.AttemptFrom(c).ID))(c)
+		}, true, 1},
+		"an earlier attempt": {func(c *holdfast.ClientContext) error {
+			if holdfast.AttemptFrom(c).Number == 1 {
+				return debitThen(errPartnerDown)(c)
+			}
+			return errNoFunds
+		}, true, 1},
+		"a run that has failed": {func(c *holdfast.ClientContext) error { return errorOf(child.Call(c, "", "")) }, true, 1},
+
+		"another key":    {debitThen(errNoFunds, holdfast.IdempotencyKey("order-7")), false, 1},
+		"only a refusal": {refused, false, 0},
+		"only a read": {func(c *holdfast.ClientContext) error {
+			return cmp.Or[error](errorOf(debits.Call(c, "w", "")), errNoFunds)
+		}, false, 0},
+	} {
+		for _, ownClient := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", own client: ", ownClient), func(t *testing.T) {
+				inBubble(t, func(t *testing.T, r *rig) {
+					app := appOf(countsDebits,
+						Enter.Handle(func(*holdfast.UpdateContext[[]string], string) (int, error) { return 0, errNotTaken }),
+						child.Handle(func(ctx flow, _ string) (string, error) {
+							return "", cmp.Or[error](errorOf(debit.Call(ctx, "w", "")), errNotTaken)
+						}),
+						doing(func(ctx context.Context) error {
+							if ownClient {
+								return c.run(r.Client().With(ctx))
+							}
+							return c.run(holdfast.ClientFrom(ctx))
+						}, twoAttempts))
+					stop := livetest.Serve(t, r.prepare(app, impatiently).Server)
+					equal(t, errorOf(job.Call(r.c, "j", "")) != nil, true)
+					r.crash(app, stop)
+
+					answer := r.send("POST /v1/workflows/job/j/restart?from=failed", "")
+
+					matches(t, answer, map[bool]string{false: "^202", true: "^409 .*may have taken effect"}[c.needsForce])
+					equal(t, errorOf(job.Result(r.c, "j")) != nil, true)
+					equal(t, must(debits.Call(r.c, "w", "")), c.debits)
+				})
+			})
+		}
+	}
+}
+
+func TestRepairNeedsForceIfTheOnlyAttemptHasCalledAgainAfterLater(t *testing.T) {
+	inBubble(t, func(t *testing.T, r *rig) {
+		r.start(appOf(Enter.Handle(slowLedger(later(errTooFast))), doing(func(ctx context.Context) error {
+			return cmp.Or(insisting(enterOne)(ctx, []string{"a", "b"}), errPartnerDown)
+		}, holdfast.Retry{Attempts: 1})))
+		is(t, errorOf(job.Call(r.c, "j", "")), holdfast.ErrFailed)
+		time.Sleep(time.Minute)
+
+		matches(t, r.send("POST /v1/workflows/job/j/restart?from=failed", ""), "^409 .*may have taken effect")
+
+		equal(t, r.entered(), "ab")
 	})
 }

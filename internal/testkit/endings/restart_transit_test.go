@@ -67,7 +67,7 @@ func TestRepairOfOneAttemptRepeatsNoRequestOfItsOwnClient(t *testing.T) {
 		s.must(errorOf(parcelOrder.Submit(s.c, "1", void{})))
 		time.Sleep(time.Hour)
 
-		s.must(parcelOrder.RestartWith(s.c, "1", repairing))
+		s.must(parcelOrder.RestartWith(s.c, "1", forced))
 
 		if got, err := parcelOrder.Result(s.c, "1"); got != 1 {
 			s.Errorf("got %d parcels and %v, want one", got, err)

@@ -80,7 +80,7 @@ type attemptContext struct {
 	keys    Keys
 	streams streams
 	lines   atomic.Pointer[lastLines] // nil until the code asks for its logger
-	dialled atomic.Pointer[Dialled]   // nil until the code uses a client of its own
+	dialled atomic.Pointer[Dialled]   // nil until the code uses a client
 
 	cancellable atomic.Pointer[cancellable] // nil until the code waits for the context
 	imposed     atomic.Pointer[Verdict]     // see end

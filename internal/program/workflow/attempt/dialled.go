@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/client"
@@ -11,21 +12,21 @@ import (
 	"github.com/holdfast-io/holdfast/internal/msg"
 )
 
-// This file follows the requests that an attempt makes with a client of its own, such as that of holdfast.Dial. Its errors
-// need not be answers. See docs/design/requests.md#an-attempt-follows-its-own-clients.
+// This file follows the requests of an attempt, whose error does not tell whether those have changed something. They use
+// holdfast.ClientFrom, or a client such as that of holdfast.Dial.
+// See docs/design/requests.md#an-attempt-follows-its-own-clients.
 
 // openChangesMax bounds the changes without an answer that an attempt remembers, to 2 KiB. After more, it stays in doubt.
 const openChangesMax = 256
 
-// Dialled records the requests that an attempt makes with clients of its own. It is safe for concurrent use.
+// Dialled records the requests that an attempt makes with any client. It is safe for concurrent use.
 type Dialled struct {
 	attempt *attemptContext
 
-	mu        sync.Mutex
-	open      []uint64 // a hash of each change without an answer, which a repeat of it can still get
-	inDoubt   bool     // a change has no answer, and can get none
-	changed   bool     // a server may have accepted a change
-	inTransit bool     // the error of the last request or of the function has arisen on the way
+	mu      sync.Mutex
+	open    []uint64 // a hash of each change without an answer, which a repeat of it can still get
+	inDoubt bool     // a change has no answer, and can get none
+	changed bool     // a server may have accepted a change whose key depends on the attempt's id
 }
 
 // DialledOf returns the record of the attempt that runs in ctx, or nil.
@@ -61,19 +62,18 @@ func appliesAgain(r *client.Request) bool {
 
 // NoteResult records the error of a request, or nil.
 func (d *Dialled) NoteResult(r *client.Request, changes bool, err error) {
+	if !changes {
+		return
+	}
 	failure, _ := errors.AsType[*client.Error](err)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	d.inTransit = isFinalInTransit(failure)
-	if !changes {
-		return
-	}
-
 	// A request that waits for a run takes several round trips, so a refusal may have met only a later one.
 	waits := r.Wait || r.Operation == client.Ask
-	d.changed = d.changed || err == nil || (waits && d.inTransit)
+	mayBeAccepted := err == nil || (waits && isFinalInTransit(failure))
+	d.changed = d.changed || (mayBeAccepted && d.isKeyedByID(r))
 
 	change := hashOf(string(r.Operation), r.Kind, r.Key, r.Handler, r.Promise, r.IdempotencyKey)
 	switch {
@@ -93,6 +93,13 @@ func isFinalInTransit(e *client.Error) bool {
 	return e != nil && e.InTransit && !msg.Class(e.Class).InvitesRetry()
 }
 
+// isKeyedByID reports whether only the attempt's id keeps the repeat of a request from a second effect, as with each
+// automatic key. A restart cannot rely on that: it may give the step a new id, and the key may have expired.
+func (d *Dialled) isKeyedByID(r *client.Request) bool {
+	id := d.attempt.attempt.ID()
+	return strings.Contains(r.IdempotencyKey, id) || (r.Operation == client.Start && strings.Contains(r.Key, id))
+}
+
 // isAnswer reports whether an error, which may be nil, settles all requests with its idempotency key.
 // A server before release 0.9.0 does not mark its refusal of a login, so those codes never count.
 func isAnswer(e *client.Error) bool {
@@ -105,8 +112,8 @@ func isAnswer(e *client.Error) bool {
 // NoteError records the errors of requests that the function of an attempt has returned, of whichever client or context.
 // It reports whether one of them leaves a change in doubt.
 func NoteError(ctx context.Context, err error) (inDoubt bool) {
-	failures := appendFailures(nil, err, false)
-	if len(failures) == 0 {
+	isOpenChange := func(f failedRequest) bool { return f.err.Unknown && !f.isRead }
+	if !slices.ContainsFunc(appendFailures(nil, err, false), isOpenChange) {
 		return false
 	}
 	d := DialledOf(ctx)
@@ -116,13 +123,8 @@ func NoteError(ctx context.Context, err error) (inDoubt bool) {
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-
-	for _, failure := range failures {
-		d.inTransit = d.inTransit || isFinalInTransit(failure.err)
-		inDoubt = inDoubt || (failure.err.Unknown && !failure.isRead)
-	}
-	d.inDoubt = d.inDoubt || inDoubt
-	return inDoubt
+	d.inDoubt = true
+	return true
 }
 
 // readError is the error of a read, around that of its connection.
@@ -171,7 +173,7 @@ func appendFailures(failures []failedRequest, err error, isRead bool) []failedRe
 // judge completes the verdict of an attempt that has failed. It runs outside of the interceptors, which may replace the error.
 func (d *Dialled) judge(v *Verdict) {
 	d.mu.Lock()
-	mayHaveEffect := d.inDoubt || len(d.open) > 0 || (d.changed && d.inTransit)
+	mayHaveEffect := d.inDoubt || len(d.open) > 0 || d.changed
 	d.mu.Unlock()
 
 	// The code of the error would otherwise pass for proof that nothing has happened, and a restart would repeat the change.
