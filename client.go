@@ -138,7 +138,7 @@ type Invocation[Out any] struct {
 	workflow string       // "": an update
 	output   *shape.Shape `holdfast:"volatile"` // nil: JSON
 	answer   []byte       `holdfast:"volatile"` // the reply to Submit, or nil
-	start    string       `holdfast:"volatile"` // the invocation of a start whose policy renews, so that its id may get a later run
+	start    string       `holdfast:"volatile"` // the invocation of a start whose policy renews or replaces, so that its id may get a later run
 
 	refusal *workflow.StoredRefusal `holdfast:"volatile"` // for its error, if every attempt of an activity gets this invocation; or nil
 }

@@ -221,3 +221,84 @@ func TestRepeatedChangeOfAWorkflowHasTheSameSessionNumber(t *testing.T) {
 		}
 	}
 }
+
+func TestStartThatWaitsLongGetsNoResultOfAnotherRun(t *testing.T) {
+	const (
+		accepted  = `{"status":"running","run":5,"run_count":1,"invocation_id":"i"}`
+		laterPass = `{"status":"completed","run":9,"run_count":1,"result":10}`
+		second    = `{"status":"completed","run":9,"run_count":2,"result":20}`
+		stored    = `{"status":"completed","result":10}`
+		scheduled = `{"status":"scheduled","run":5,"run_count":1,"invocation_id":"i"}`
+		begun     = `{"status":"completed","run":5,"run_count":1,"started_at":"2027-01-01T00:00:00Z","result":10}`
+		gone      = `{"error":{"code":"not_found","message":"m"}}`
+
+		start, describe, result = "POST /v1/workflows/w/k", "GET /v1/workflows/w/k", "GET /v1/invocations/i"
+	)
+	for name, c := range map[string]struct {
+		policy, key    string
+		answers, asked []string
+		want           string
+	}{
+		"a later pass": {answers: []string{accepted, laterPass}, asked: []string{start, describe}, want: "completed 10"},
+		"another run": {answers: []string{accepted, second, `{"id":"i","status":"failed","error":{"code":"cancelled"}}`},
+			asked: []string{start, describe, result}, want: "cancelled "},
+		"no run": {answers: []string{accepted, gone, stored}, asked: []string{start, describe, result}, want: "completed 10"},
+		"a restart": {answers: []string{accepted, `{"status":"running","run":9,"run_count":2}`, `{"status":"pending"}`, second},
+			asked: []string{start, describe, result, describe}, want: "completed 20"},
+		"another run, with a key": {key: "x", answers: []string{accepted, second, stored}, asked: []string{start, describe, start}, want: "completed 10"},
+		"a scheduled run":         {answers: []string{scheduled, begun}, asked: []string{start, describe}, want: "completed 10"},
+		"a start that replaces":   {policy: "replace", answers: []string{accepted, stored}, asked: []string{start, start}, want: "completed 10"},
+	} {
+		var asked, keys []string
+		conn := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			body := c.answers[min(len(asked), len(c.answers)-1)]
+			asked = append(asked, r.Method+" "+r.URL.Path)
+			if r.Method == http.MethodPost {
+				keys = append(keys, r.Header.Get("Idempotency-Key"))
+			}
+			if body == gone {
+				w.WriteHeader(http.StatusNotFound)
+			}
+			_, _ = io.WriteString(w, body)
+		})
+
+		reply, err := conn.Invoke(t.Context(), Request{Operation: Start, Kind: "w", Key: "k", Wait: true, OnConflict: c.policy, IdempotencyKey: c.key})
+
+		run := runIn(reply)
+		if got := run.Status + " " + string(run.Result); err != nil || got != c.want || !reflect.DeepEqual(asked, c.asked) {
+			t.Errorf("%s: got %q and %v after %q, want %q after %q", name, got, err, asked, c.want, c.asked)
+		}
+		if len(keys) == 2 && (keys[0] == "" || keys[0] != keys[1]) {
+			t.Errorf("%s: the starts have the keys %q, want the same one twice", name, keys)
+		}
+	}
+}
+
+func TestStartIsNotRepeatedAfterAnAnswerWithoutARun(t *testing.T) {
+	const accepted, noRun = `{"status":"running","run":5,"invocation_id":"i"}`, `{"status":"running"}`
+	for name, c := range map[string]struct {
+		policy  string
+		answers []string // to the starts
+	}{
+		"at once":               {answers: []string{noRun}},
+		"after a wait":          {answers: []string{accepted, noRun}},
+		"a start with a policy": {policy: "replace", answers: []string{noRun}},
+	} {
+		starts := 0
+		conn := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodGet || starts == len(c.answers) {
+				w.WriteHeader(http.StatusNotFound)
+				_, _ = io.WriteString(w, `{"error":{"code":"not_found","message":"`+r.Method+`"}}`)
+				return
+			}
+			_, _ = io.WriteString(w, c.answers[starts])
+			starts++
+		})
+
+		_, err := conn.Invoke(t.Context(), Request{Operation: Start, Kind: "w", Key: "k", Wait: true, OnConflict: c.policy, IdempotencyKey: "x"})
+
+		if failure, ok := errors.AsType[*Error](err); !ok || failure.Message != http.MethodGet || starts != len(c.answers) {
+			t.Errorf("%s: got %v after %d starts, want the not_found of a GET after %d", name, err, starts, len(c.answers))
+		}
+	}
+}

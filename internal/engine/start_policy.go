@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/engine/answers"
 	"github.com/holdfast-io/holdfast/internal/msg"
 	"github.com/holdfast-io/holdfast/internal/msg/prelude"
 )
@@ -153,10 +154,12 @@ func (p *Partition) hasPlace(start *input) bool {
 	return start.message.OnConflict.Renews() && !start.message.Marks.Start().NoWait && p.isPending(start)
 }
 
-// endWithoutPlace ends a start whose run has too many callers. A renewing one has joined the run all the same, so it is no
-// failure. Its stored answer keeps a retry from starting a later run, and refuses a wait.
+// endWithoutPlace ends a start whose run has too many callers. One whose client waits by its invocation has joined the run
+// all the same, so it is no failure. Its stored answer keeps a retry from starting a later run, and refuses a wait.
 func (in *input) endWithoutPlace(p *Partition, callers int) {
-	if !in.message.OnConflict.Renews() {
+	policy := in.message.OnConflict
+	waitsByInvocation := policy.Renews() || (policy == msg.ConflictReplace && p.isPending(in))
+	if !waitsByInvocation {
 		p.completeInput(in, &msg.Outcome{Err: msg.Errorf(msg.CodeResourceExhausted, "%d callers wait for %s already", callers, in.target.ref)})
 		return
 	}
@@ -166,18 +169,46 @@ func (in *input) endWithoutPlace(p *Partition, callers int) {
 	p.commitAndReply(r, in, o)
 }
 
-// otherRun reports whether the present run may not be that of a renewing start. It then returns the end of the
-// start's own run, or nil if the start still waits in the queue, or has joined without a place.
+// otherRun reports whether the id has no run that stands for a start. It then returns the end of the start's
+// own run, or nil if the start still waits in the queue, or has joined without a place.
+// See docs/design/starts-and-signals.md#the-result-of-a-start.
 func (q request) otherRun(start msg.InvocationID) (own *msg.Workflow, isOther bool) {
-	if !q.OnConflict.Renews() {
-		return nil, false
-	}
-	if known := q.p.answers.Invocation(start); known != nil && !known.Pending() && !msg.IsNoPlace(known.Err, q.Target) {
-		return msg.EndedWith(known.Payload, known.Err), true
-	}
 	i := q.p.findInstance(q.Target)
-	isCaller := func(to msg.ReplyTo) bool { return to.Invocation == start }
-	return nil, i == nil || i.workflow() == nil || !slices.ContainsFunc(i.workflow().Callers, isCaller)
+	if i == nil || i.workflow() == nil {
+		return q.storedEnd(start), true
+	}
+
+	w := i.workflow()
+	switch {
+	case slices.ContainsFunc(w.Callers, func(to msg.ReplyTo) bool { return to.Invocation == start }):
+		return nil, false
+	case q.OnConflict.Renews() || !i.wasStartedWith(q.Payload):
+		return q.storedEnd(start), true
+	case w.Tombstone:
+		// Only the stored answer still has the result. With another status it is from before a repair.
+		own = q.storedEnd(start)
+		return own, own != nil && own.Status == w.Status
+	}
+
+	// An operator may have repaired the run since the start has got its answer.
+	return nil, false
+}
+
+// storedEnd returns the end of a start's run according to the start's stored answer, or nil if that has none.
+func (q request) storedEnd(start msg.InvocationID) *msg.Workflow {
+	// If the start has first come as a call, only its identity finds the answer.
+	var known *answers.Entry
+	if id := q.identity(q.handler()); !id.IsZero() {
+		known = q.p.answers.Find(id)
+	}
+	if known == nil || known.Invocation != start {
+		known = q.p.answers.Invocation(start)
+	}
+
+	if known == nil || known.Pending() || msg.IsNoPlace(known.Err, q.Target) {
+		return nil
+	}
+	return msg.EndedWith(known.Payload, known.Err)
 }
 
 // The functions below let RenewIfFailed look past a start that a queue has refused. Such a start is stored as a failed run, and

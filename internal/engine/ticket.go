@@ -49,8 +49,8 @@ func (t *ticket) isOfRun() bool { return t.Task == msg.TaskName{} }
 // tickets holds the tickets of an instance.
 type tickets struct {
 	ordered.Table[msg.TicketName, *ticket]
-	run    *ticket            // the newest one of the run; may be nil. An invocation may hold an older one
-	starts []msg.InvocationID // volatile: submitted starts whose replies wait for the queue
+	run    *ticket        // the newest one of the run; may be nil. An invocation may hold an older one
+	starts []waitingStart // volatile: submitted starts whose replies wait for the queue
 }
 
 // ensureTickets returns the tickets of the instance, which it creates if there are none.

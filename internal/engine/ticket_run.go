@@ -393,8 +393,9 @@ func (q request) replyStart(id msg.InvocationID) {
 		q.reply(p.index, q.startReply(id))
 		return
 	}
-	if all := i.ensureTickets(); !slices.Contains(all.starts, id) {
-		all.starts = append(all.starts, id)
+	if all := i.ensureTickets(); !slices.ContainsFunc(all.starts, func(s waitingStart) bool { return s.invocation == id }) {
+		kept := &msg.Request{Target: q.Target, Handler: q.Handler, Payload: q.Payload, OnConflict: q.OnConflict}
+		all.starts = append(all.starts, waitingStart{id, kept})
 	}
 	q.waitFor(permits{p, i}.acceptanceOf(id))
 }
@@ -440,19 +441,25 @@ func (i *instance) hasQueuedConditionalStart() bool {
 	return false
 }
 
+// waitingStart is a submitted start whose reply waits for the queue.
+type waitingStart struct {
+	invocation msg.InvocationID
+	request    *msg.Request // the parts that tell its run from one that replaces it meanwhile
+}
+
 // submitter is a client that waits for the reply to a submitted start.
 type submitter struct {
-	waiter     msg.Waiter
-	invocation msg.InvocationID
+	waitingStart
+	waiter msg.Waiter
 }
 
 // takeStarts removes and returns the clients that wait for the queue of a run.
 func (q permits) takeStarts() (list []submitter) {
 	p, i := q.p, q.i
 	all := i.owned.tickets
-	for _, id := range all.starts {
-		for _, w := range p.answers.TakeWaiters(q.acceptanceOf(id)) {
-			list = append(list, submitter{w.Waiter, id})
+	for _, start := range all.starts {
+		for _, w := range p.answers.TakeWaiters(q.acceptanceOf(start.invocation)) {
+			list = append(list, submitter{start, w.Waiter})
 		}
 	}
 	all.starts = nil
@@ -466,6 +473,6 @@ func (q permits) confirmStarts() {
 		return
 	}
 	for _, s := range q.takeStarts() {
-		p.out.reply(s.waiter, p.index, i.promiseReply(s.invocation))
+		p.out.reply(s.waiter, p.index, request{Request: s.request, p: p}.startReply(s.invocation))
 	}
 }

@@ -233,3 +233,21 @@ func TestEntityGetsTheRefusalOfItsCallFromTheQueue(t *testing.T) {
 		t.Errorf("got %+v and the reports %+v, want a refusal of the queue and a reply of the run", replies, r.reports)
 	}
 }
+
+func TestStartThatIsReplacedBeforeItsQueueAnswersGetsItsOwnEnd(t *testing.T) {
+	r := newQueueRig(t, true)
+	r.holding[msg.QueueAsk] = true
+	start := msg.Request{Operation: msg.OperationSubmit, Target: flowRef("a"), Handler: msg.HandlerRun, OnConflict: msg.ConflictReplace, Payload: script(awaitPing)}
+	first := r.request(start)
+	start.Payload = script(awaitPing, awaitPing)
+	second := r.request(start)
+
+	r.finishHeld(msg.QueueAsk)
+
+	if got := first.reply(t).Workflow; got == nil || got.Status != msg.WorkflowCancelled {
+		t.Errorf("the first start: got %+v, want the end of its own run", got)
+	}
+	if got := second.reply(t).Workflow; got == nil || got.Status != msg.WorkflowRunning {
+		t.Errorf("the second start: got %+v, want the open run", got)
+	}
+}

@@ -198,8 +198,8 @@ func TestStartReturnsTheStatusOfTheWorkflow(t *testing.T) {
 		t.Errorf("got %+v, want that it runs", got)
 	}
 	late := r.call(msg.Request{Operation: msg.OperationSubmit, Target: flowRef("late"), Handler: msg.HandlerRun, Payload: script(), Deadline: 1})
-	if want(t, late, ""); late.Workflow != nil { // the result of its invocation has the error
-		t.Errorf("a start after its deadline: got workflow %+v, want none", late.Workflow)
+	if want(t, late, ""); late.Workflow == nil || late.Workflow.Run != 0 || !late.Workflow.Err.Has(msg.CodeDeadlineExceeded) {
+		t.Errorf("a start after its deadline: got workflow %+v, want no run, and the error of its invocation", late.Workflow)
 	}
 	r.performed("pay", msg.TaskOutcome{Output: body("paid")})
 	if got := start(0).Workflow; got == nil || got.Status != msg.WorkflowCompleted || string(got.Output.Body) != `"paid"` {

@@ -38,21 +38,18 @@ func (q request) runningWorkflow(wanted msg.WorkflowStatus) *instance {
 	return i
 }
 
-// startReply returns the reply to a submitted start. It contains the header of the
-// workflow, unless the start replaces the present run later.
+// startReply returns the reply to a submitted start. It describes the present run only if that stands for the start.
 func (q request) startReply(id msg.InvocationID) msg.Reply {
-	if own, isOther := q.otherRun(id); isOther {
-		if own != nil && q.OnConflict.IsConditional() && msg.IsStartConflict(own.Err, q.Target) { // a restart has overtaken the start
-			return msg.Reply{Err: own.Err}
-		}
-		return msg.Reply{Invocation: id, Workflow: own}
+	own, isOther := q.otherRun(id)
+	if !isOther {
+		return q.p.findInstance(q.Target).promiseReply(id)
 	}
-	if i := q.p.findInstance(q.Target); i != nil && i.workflow() != nil {
-		if later := q.NotBefore > q.p.now && q.OnConflict == msg.ConflictReplace; !later || i.wasStartedWith(q.Payload) {
-			return i.promiseReply(id)
-		}
+
+	// A restart or another start may overtake an accepted start, whose stored answer is then the conflict.
+	if own != nil && q.OnConflict != msg.ConflictRenew && msg.IsStartConflict(own.Err, q.Target) {
+		return msg.Reply{Err: own.Err}
 	}
-	return msg.Reply{Invocation: id}
+	return msg.Reply{Invocation: id, Workflow: own}
 }
 
 // describe replies with the header of a workflow, or with its result once it has ended.

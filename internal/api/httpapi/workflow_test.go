@@ -320,17 +320,16 @@ func TestStartThatReplacesWaitsForItsOwnRun(t *testing.T) {
 		case msg.OperationSubmit:
 			return msg.Reply{Invocation: anID}
 		case msg.OperationResult:
-			return msg.Reply{Status: msg.StatusFailed, Err: failed.Err}
+			return msg.Reply{Status: msg.StatusFailed, Err: failed.Err, Workflow: failed}
 		}
-		return msg.Reply{Workflow: failed}
+		return msg.Reply{Workflow: completed} // a later run of the id
 	}}
 	w := exchange(door, "POST", "/v1/workflows/transfer/7?wait=30s&on_conflict=replace", "")
-	if w.Code != http.StatusOK || w.Body.String() != failedText {
-		t.Errorf("got %d %s, want 200 %s", w.Code, w.Body, failedText)
+	if own := strings.TrimSuffix(failedText, "}") + `,"invocation_id":"` + anIDText + `"}`; w.Code != http.StatusOK || w.Body.String() != own {
+		t.Errorf("got %d %s, want 200 %s", w.Code, w.Body, own)
 	}
 	want := []msg.Request{
 		starting(func(r *msg.Request) { r.OnConflict = msg.ConflictReplace }), {Operation: msg.OperationResult, Target: seven, Invocation: anID, Wait: true},
-		{Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: seven, Wait: true},
 	}
 	if got := door.asked(); !reflect.DeepEqual(got, want) {
 		t.Errorf("the Door got\n%+v, want\n%+v", got, want)

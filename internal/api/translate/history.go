@@ -57,7 +57,7 @@ func answerAboutRun(r *msg.Request, reply *msg.Reply, details Details) (client.R
 func startedRun(r *msg.Request, reply *msg.Reply) *answer.Workflow {
 	run := answer.Workflow{ID: r.Target.Key, Name: r.Target.Kind, Status: statusRunning}
 	switch {
-	case reply.Workflow != nil && reply.Workflow.Run == 0 && r.OnConflict.Renews(): // see msg.EndedWith
+	case reply.Workflow != nil && reply.Workflow.Run == 0: // see msg.EndedWith
 		ended := describe(r.Target, reply)
 		run.Status = ended.Status
 		run.Result, run.Error = ended.Result, ended.Error

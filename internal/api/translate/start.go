@@ -30,23 +30,43 @@ func startAndWait(ctx, waiting context.Context, d Door, send sender, start *msg.
 	if reply.Err != nil || hasEnded(&reply) || waiting.Err() != nil && ctx.Err() == nil {
 		return reply
 	}
-	if start.OnConflict.Renews() {
+	if start.OnConflict.Renews() || start.OnConflict == msg.ConflictReplace {
 		return awaitOwnRun(ctx, waiting, send, start, reply)
 	}
-	if start.OnConflict == msg.ConflictReplace {
-		// Until the new run begins, Describe would show the end of the replaced run.
-		result := await(ctx, waiting, send, &msg.Request{
-			Operation: msg.OperationResult, Target: start.Target, Invocation: reply.Invocation, Traceparent: start.Traceparent,
-		})
-		if failure(msg.OperationResult, &result) != nil {
-			return result
-		}
-	}
-	reply = await(ctx, waiting, send, &msg.Request{
+	return awaitByID(ctx, waiting, send, start, reply)
+}
+
+// awaitByID waits for the run of an accepted start by its id, and so gets the result of a repair, too. If the id has
+// lost that run meanwhile, the start gets the outcome of its invocation.
+func awaitByID(ctx, waiting context.Context, send sender, start *msg.Request, accepted msg.Reply) msg.Reply {
+	described := await(ctx, waiting, send, &msg.Request{
 		Operation: msg.OperationDescribe, Mode: msg.ModeWorkflow, Target: start.Target, Traceparent: start.Traceparent,
 	})
-	reply.Invocation = msg.InvocationID{} // of the Describe request
-	return reply
+	described.Invocation = msg.InvocationID{} // of the Describe request
+	if described.Err != nil && described.Err.Code != msg.CodeNotFound {
+		return described
+	}
+
+	if w := described.Workflow; w != nil && hasSameStart(w, cmp.Or(accepted.Workflow, new(msg.Workflow))) {
+		if !w.Status.Ended() { // the caller may go on waiting, and lose the run then
+			described.Invocation = accepted.Invocation
+		}
+		return described
+	}
+
+	// If the start has first come as a call, only a repeat finds its stored answer.
+	own := awaitOwnRun(ctx, waiting, send, start, accepted)
+	if own.Err != nil && own.Err.Code == msg.CodeNotFound && !start.Identity.IsZero() {
+		return send(ctx, start)
+	}
+	return own
+}
+
+// hasSameStart reports whether two headers of an id show starts with the same input. A later pass of a loop may
+// have another fingerprint of that input.
+func hasSameStart(later, earlier *msg.Workflow) bool {
+	isLaterPass := later.FirstPass != 0 && later.FirstPass <= earlier.Run
+	return later.Input == earlier.Input || isLaterPass
 }
 
 // mayHaveBegun reports whether an error, which may be nil, leaves the result of its request open.
@@ -65,7 +85,7 @@ func awaitOwnRun(ctx, waiting context.Context, send sender, start *msg.Request, 
 	}
 
 	// Some answers are refusals of the start, and no result of a run. A retry with the same key gets them again.
-	conflicts := start.OnConflict.IsConditional() && msg.IsStartConflict(result.Err, start.Target)
+	conflicts := start.OnConflict != msg.ConflictRenew && msg.IsStartConflict(result.Err, start.Target)
 	if conflicts || msg.IsNoPlace(result.Err, start.Target) {
 		if !start.Identity.IsZero() {
 			result.Err = final(result.Err)

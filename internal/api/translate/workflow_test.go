@@ -249,11 +249,11 @@ func TestStartThatReplacesWaitsForItsOwnRun(t *testing.T) {
 		return msg.Reply{Workflow: completed()}
 	}}
 	start := client.Request{Operation: client.Start, Kind: "transfer", Key: "7", Wait: true, OnConflict: "replace"}
-	if _, err := translate.NewConn(door).Invoke(t.Context(), start); err != nil {
-		t.Fatal(err)
+	if reply, err := translate.NewConn(door).Invoke(t.Context(), start); err != nil || !strings.Contains(string(reply.Body), `"status":"failed"`) {
+		t.Fatalf("got %s, %v, want the failure of its own run", reply.Body, err)
 	}
-	if len(door.asked) != 3 || door.asked[1].Operation != msg.OperationResult || door.asked[1].Invocation != anID || !door.asked[1].Wait || !door.asked[2].Wait {
-		t.Errorf("the Door got %+v, want a start, a result and a description", door.asked)
+	if len(door.asked) != 2 || door.asked[1].Operation != msg.OperationResult || door.asked[1].Invocation != anID || !door.asked[1].Wait {
+		t.Errorf("the Door got %+v, want a start and a result", door.asked)
 	}
 	lost := &scriptedDoor{answer: func(_ context.Context, r *msg.Request) msg.Reply {
 		if r.Operation == msg.OperationResult {
@@ -263,6 +263,49 @@ func TestStartThatReplacesWaitsForItsOwnRun(t *testing.T) {
 	}}
 	if _, err := translate.NewConn(lost).Invoke(t.Context(), start); failureOf(t, err).Code != msg.CodeNotFound {
 		t.Errorf("got %v, want that the invocation is unknown", err)
+	}
+}
+
+// The id gets another run, or loses its run, between the acceptance of a start and the description.
+func TestStartThatWaitsByItsIDGetsNoResultOfAnotherInput(t *testing.T) {
+	accepted := running()
+	accepted.Input = msg.Fingerprint{1}
+	repaired, laterPass, other := completed(), completed(), completed()
+	repaired.Run, repaired.Input = 20, accepted.Input
+	laterPass.Run, laterPass.FirstPass = 20, accepted.Run
+	other.Run, other.Input = 20, msg.Fingerprint{2}
+	stored := msg.Reply{Status: msg.StatusCompleted, Payload: payload(`"own"`)}
+
+	for name, c := range map[string]struct {
+		described *msg.Workflow
+		result    msg.Reply
+		want      string
+	}{
+		"a repair":                   {repaired, stored, `"result":"done"`},
+		"a later pass":               {laterPass, stored, `"result":"done"`},
+		"another input":              {other, stored, `"result":"own"`},
+		"no run":                     {nil, stored, `"result":"own"`},
+		"only the key has an answer": {other, msg.Reply{Err: translate.NoInvocation(anID)}, `"result":"repeated"`},
+	} {
+		starts := 0
+		door := &scriptedDoor{answer: func(_ context.Context, r *msg.Request) msg.Reply {
+			switch r.Operation {
+			case msg.OperationDescribe:
+				return msg.Reply{Workflow: c.described}
+			case msg.OperationResult:
+				return c.result
+			}
+			starts++
+			if starts > 1 {
+				return msg.Reply{Invocation: anID, Workflow: msg.EndedWith(payload(`"repeated"`), nil)}
+			}
+			return msg.Reply{Invocation: anID, Workflow: accepted}
+		}}
+
+		start := client.Request{Operation: client.Start, Kind: "transfer", Key: "7", Wait: true, OnConflict: "reject", IdempotencyKey: "k"}
+		if reply, err := translate.NewConn(door).Invoke(t.Context(), start); err != nil || !strings.Contains(string(reply.Body), c.want) {
+			t.Errorf("%s: got %s, %v, want %s", name, reply.Body, err, c.want)
+		}
 	}
 }
 
