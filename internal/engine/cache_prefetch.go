@@ -210,6 +210,9 @@ func (n *needs) outcome(entry *run, o *msg.Outcome) {
 	}
 
 	n.ending(i)
+	if entry.group.isCancelling() {
+		n.delayedSignals(i)
+	}
 	if queries := entry.group.turn.Queries; queries != nil {
 		for place := range min(len(*queries), i.live.queue.Len()) {
 			n.input(*i.live.queue.At(place))
@@ -251,6 +254,16 @@ func (n *needs) openRequests(i *instance) {
 func (n *needs) stopped(ref msg.Ref) {
 	if i := n.fetchedRun(ref); i != nil && i.workflow() != nil {
 		n.ending(i)
+		n.delayedSignals(i)
+	}
+}
+
+// delayedSignals loads the answers of the submitted signals that end with a run that is called off.
+func (n *needs) delayedSignals(i *instance) {
+	for _, a := range i.delayedSignals() {
+		if a.message.ID.Number == 0 {
+			n.answer(answers.InvocationKey(a.message.Invocation))
+		}
 	}
 }
 

@@ -273,7 +273,7 @@ func (q request) refuseForWorkflow(h *handler) bool {
 
 // replaceRun terminates the run that a start replaces. It does not wait for the run, which
 // may be parked or in the middle of a turn. A scheduled run is neither, and leaves its signals to
-// the next one.
+// the next one, except the delayed ones that end with it.
 func (q request) replaceRun(h *handler) {
 	i := q.p.findInstance(q.Target)
 	if h.Mode != msg.ModeWorkflow || q.OnConflict != msg.ConflictReplace || q.NotBefore > q.p.now || i == nil || i.workflow() == nil {

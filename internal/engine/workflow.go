@@ -115,6 +115,9 @@ func (g *group) cancels() bool {
 	return slices.ContainsFunc(g.deliveries, func(d msg.Delivery) bool { return d.Kind == msg.DeliveryCancel })
 }
 
+// isCancelling reports whether the run has been asked to stop, before the turn or in it.
+func (g *group) isCancelling() bool { return g.i.workflow().Cancelling || g.cancels() }
+
 // unfinishedPause is about the time in which the store writes a batch.
 const unfinishedPause = 2 * time.Millisecond
 
@@ -404,6 +407,9 @@ func (p *Partition) endTurn(g *group, o *msg.Outcome) {
 		if g.turn.Attempt > 1 || g.i.owned.repeats || g.i.workflow().StartedAt < p.started {
 			g.markRepeatedSteps(o)
 		}
+		if o.Ended && g.isCancelling() { // after a tail call the run ends later, but the cancellation stays
+			p.buryExcessSignals(g.i)
+		}
 		g.completeTurn(o)
 		g.free()
 	}
@@ -533,7 +539,7 @@ const scratchBytesMax = 32 << 10
 // It is a copy if the turn may still change it, because a header in a record never changes.
 func (g *group) nextHeader(o *msg.Outcome) (next *msg.Workflow, changed bool) {
 	w := g.i.workflow()
-	cancelling := w.Cancelling || g.cancels()
+	cancelling := g.isCancelling()
 	lineage := g.lineageAfter(w)
 	changed = len(w.Begin) > 0 || o.Ended || w.Marked == o.Unmarked || lineage != w.LineageOrZero() || cancelling != w.Cancelling || o.Unfinished != w.Unfinished
 	signals, signalsChanged := g.notesAfter(w, o)

@@ -52,6 +52,7 @@ type ending struct {
 	workflow *msg.Workflow
 	waiting  []msg.InvocationID
 	reply    msg.Reply
+	signals  []msg.Answer // of the delayed signals that end with the run
 }
 
 // finishRun writes the end of a run whose function has returned. It returns nil if another
@@ -111,6 +112,7 @@ func (f runRecord) endRun(status msg.WorkflowStatus, output msg.Payload, err *ms
 		f.repeatRefunds()
 	}
 	end := f.replyCallers()
+	end.signals = f.endDelayedSignals()
 	p.unlockKeys(f.Record, f.i, w)
 	w.Promises, w.Paused, w.Unfinished, w.Yielded = nil, false, false, false
 	if f.i.entries() == 0 { // a restart needs the input of a run without any turn, or all that follows a cut
@@ -154,6 +156,7 @@ func (p *Partition) replyEnd(i *instance, end *ending, index msg.Index) {
 	if end == nil {
 		return
 	}
+	replyAnswered(p, end.signals, index)
 	for _, id := range end.waiting {
 		reply := end.reply
 		reply.Invocation, reply.Workflow = id, end.workflow
@@ -195,6 +198,9 @@ func (p *Partition) terminateRun(i *instance, by *msg.Origin, why string, note f
 func (p *Partition) stopRun(i *instance, s stop, note func(*msg.Record)) msg.Index {
 	p.stopTurn(i)
 	w := *i.workflow()
+	if isCalledOff(&w, s.status, s.err) {
+		p.buryExcessSignals(i)
+	}
 	f := runRecord{p.recordOf(i), p, i, &w}
 	if !s.alone {
 		f.cancelChildren(s.replaced)

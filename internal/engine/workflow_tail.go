@@ -109,7 +109,7 @@ func (f runRecord) handOver(o *msg.Outcome) *ending {
 	w.Status = msg.WorkflowCompleted
 	w.EndedAt = p.now
 	w.Callers = nil
-	return &ending{workflow: w}
+	return &ending{workflow: w, signals: f.endDelayedSignals()}
 }
 
 // isTailOfRun reports whether a message is a tail call for whose result a run waits.
@@ -203,6 +203,9 @@ func (p *Partition) passOn(in *input) bool {
 		return false
 	}
 
+	if result && w.Cancelling {
+		p.buryExcessSignals(i)
+	}
 	f := runRecord{p.recordOf(i), p, i, &w}
 	p.consumeInput(f.Record, in, &msg.Outcome{})
 	switch {

@@ -437,7 +437,7 @@ var table = []row{{
 	Cancelled(jobCancelled + dead(paid) + then(dead(paid))),
 	Terminated(jobTerminated + dead(paid) + then(dead(paid))),
 	Restarted(done + jobTerminated),
-	Replaced(done + jobTerminated),
+	Replaced(jobTerminated + dead(paid) + waits(job, "signal") + later),
 	Parked(jobParked + waits(paid, "parked") + later),
 	Removed(dead(paid) + waits(job, "signal") + later),
 	Renamed(done),
