@@ -51,34 +51,4 @@ var openFaults = script.OpenFaults{
 		Family: script.Sagas, Features: []string{"restore"},
 		Scripts: []string{"later-child-after-a-restore"},
 	},
-	{
-		Reason: "the repair of a refused refund can run the whole order again",
-		Family: script.Sagas, Features: []string{"stuck"},
-		Scripts: []string{"repair-of-a-refund-under-locks"},
-	},
-	{
-		Reason: "a forced repair drops a cancellation",
-		Family: script.Sagas, Features: []string{"cancel"},
-		Scripts: []string{"repair-of-a-cancelled-order", "bulk-repair-of-a-cancelled-order"},
-	},
-	{
-		Reason: "a restart repeats the accepted requests of a failed activity without force",
-		Family: script.Sagas, Features: []string{"debit"},
-		Scripts: []string{"restart-after-an-accepted-debit"},
-	},
-	{
-		Reason: "a Select over the winner of an earlier one parks a right program",
-		Family: script.Sagas, Features: []string{"reminds"},
-		Scripts: []string{"approval-with-a-reminder"},
-	},
-	{
-		Reason: "a start can get the result of another input",
-		Family: script.Sagas, Features: []string{"rush", "repeat"},
-		Scripts: []string{"repeat-after-another-order", "repeat-after-the-order-has-expired", "callers-race-with-replace"},
-	},
-	{
-		Reason: "the delayed signal of a run that was called off reaches the next run",
-		Family: script.Sagas, Features: []string{"sign"},
-		Scripts: []string{"consent-of-a-replaced-order"},
-	},
 }

@@ -51,7 +51,11 @@ func TestGeneratedCasesObeyTheLaws(t *testing.T) {
 	for _, family := range families {
 		t.Run(family, func(t *testing.T) {
 			t.Parallel()
-			search(t, family, seed, count)
+			share := 1
+			if family == script.Sagas && *cases == 0 { // it has four shapes
+				share = 4
+			}
+			search(t, family, seed, share*count)
 		})
 	}
 }
